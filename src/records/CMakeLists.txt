@@ -1,1 +1,1 @@
-moldau_library(records DEPS schema_formats schema_client SYSTEM fmt::fmt TEST_DEPS client_factory)
+moldau_library(records DEPS offline schema_formats schema_client SYSTEM fmt::fmt TEST_DEPS client_factory)

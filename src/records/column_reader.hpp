@@ -18,8 +18,8 @@ struct row_view {
   std::span<const cell> cells = {};
 };
 
-/// Reads chosen fields of each record's row. The result equals that of `reader` and `data::read_row`, but plain JSON
-/// and Avro are read in place, and their other fields are skipped. For one thread at a time.
+/// Reads chosen fields of each record's row. The result equals that of `reader::read_fields` and `data::read_row`, but
+/// plain JSON and Avro are read in place, and their other fields are skipped. For one thread at a time.
 ///
 ///     column_reader columns({}, {"service", "level"});
 ///     MOLDAU_TRY_ASSIGN(const row_view row, columns.read(record));

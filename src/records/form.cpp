@@ -10,10 +10,10 @@
 namespace moldau::records {
 namespace {
 
-constexpr auto form_names =
-    std::to_array<std::string_view>({"auto", "registry", "avro", "protobuf", "json_schema", "envelope", "json",
-                                     "string", "bytes", "int32", "int64", "double", "windowed", "session"});
-static_assert(form_names.size() == std::to_underlying(form::session) + 1);
+constexpr auto form_names = std::to_array<std::string_view>({"auto", "registry", "avro", "protobuf", "json_schema",
+                                                             "envelope", "json", "string", "bytes", "int32", "int64",
+                                                             "double", "windowed", "session", "consumer_offsets"});
+static_assert(form_names.size() == std::to_underlying(form::consumer_offsets) + 1);
 
 }  // namespace
 

@@ -29,13 +29,20 @@ enum class form : std::uint8_t {
   windowed,
   /// The same with `window_end`.
   session,
+  /// The group coordinator's records.
+  consumer_offsets,
 };
 
 /// "auto", "registry", "avro", "protobuf", "json_schema", "envelope", "json", "string", "bytes", "int32", "int64",
-/// "double", "windowed" or "session".
+/// "double", "windowed", "session" or "consumer_offsets".
 [[nodiscard]] std::string_view name_of(form one);
 /// Also takes "text" and "hex". Errors: `invalid_argument`, with the list of names.
 [[nodiscard]] result<form> parse_form(std::string_view name);
+
+/// The form to read a topic with: `chosen`, unless that is `detect` and the topic's name tells more.
+[[nodiscard]] constexpr form form_for_topic(std::string_view topic, form chosen) {
+  return chosen == form::detect && topic == "__consumer_offsets" ? form::consumer_offsets : chosen;
+}
 
 [[nodiscard]] constexpr bool needs_registry(form one) {
   return one >= form::registry && one <= form::json_schema;

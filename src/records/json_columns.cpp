@@ -8,7 +8,7 @@
 namespace moldau::records {
 namespace {
 
-constexpr std::size_t expected_members_max = 1000;
+constexpr std::size_t expected_members_max = 4000;
 constexpr unsigned envelope_marks = 1U | 2U;
 constexpr unsigned change_event_marks = 4U | 8U;
 constexpr unsigned deleted_mark = 16U;

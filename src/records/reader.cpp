@@ -4,105 +4,97 @@
 
 #include <utility>
 
-#include "data/json_detection.hpp"
 #include "moldau/connect/connector.hpp"
+#include "records/group_records.hpp"
 #include "records/schema_resolver.hpp"
 #include "records/simple_forms.hpp"
 
 namespace moldau::records {
 
 using connect::bad_data;
-using connect::typed_value;
-using connect::value;
-
-namespace {
-
-data::json_number_rules number_rules(data::json_fractions fractions) {
-  return {.fractions = fractions, .keeps_notation = fractions == data::json_fractions::float64};
-}
-
-bool begins_like_document(std::string_view text) {
-  const char first = data::first_json_character(text);
-  return first == '{' || first == '[';
-}
-
-decoded as_text_or_bytes(bytes_view bytes, std::string note = {}) {
-  const form found = looks_like_text(as_text(bytes)) ? form::text : form::bytes;
-  return {.form = found, .content = read_simple_form(found, bytes).value(), .note = std::move(note)};
-}
-
-result<decoded> decode_registered(const registered_data& from) {
-  MOLDAU_TRY_ASSIGN(typed_value content, from.writer->read(from.payload));
-  return decoded{.form = from.writer->form(), .content = std::move(content), .schema_id = from.writer->id()};
-}
-
-}  // namespace
 
 reader::reader(reader_options options)
     : options_(std::move(options)),
       schemas_(options_.registry ? std::make_unique<schema_resolver>(*options_.registry) : nullptr),
-      json_(number_rules(options_.fractions)),
-      envelopes_({.numbers = number_rules(options_.fractions)}) {}
+      detector_(options_.fractions) {}
 
 reader::reader(reader&&) noexcept = default;
 reader& reader::operator=(reader&&) noexcept = default;
 reader::~reader() = default;
 
-result<decoded> reader::read_as(form wanted, const record_view& record) {
+result<decoded> reader::read_fields(const record_view& record) {
+  return decode(options_.form, record, true);
+}
+
+result<decoded> reader::decode(form wanted, const record_view& record, bool is_for_columns) {
   const std::optional<bytes_view>& bytes = options_.is_key ? record.key : record.value;
   if (!bytes) return decoded{};
-  if (wanted == form::detect) return detect(record, *bytes);
-  if (needs_registry(wanted)) return read_registered(wanted, record);
+  if (wanted == form::detect) return detect(record, *bytes, is_for_columns);
+  if (needs_registry(wanted)) {
+    MOLDAU_TRY_ASSIGN(const registered_data found, resolve(record, false));
+    if (wanted == form::registry || wanted == found.writer->form()) return decode_registered(found, is_for_columns);
+    return bad_data(
+        fmt::format("schema id {} is {}, not {}", found.writer->id(), name_of(found.writer->form()), name_of(wanted)));
+  }
   decoded out{.form = wanted};
   if (wanted == form::envelope) {
-    MOLDAU_TRY_ASSIGN(auto opened, envelopes_.read(as_text(*bytes)));
-    if (!opened) return bad_data(R"(the JSON isn't an envelope of just "schema" and "payload")");
-    out.content = *std::move(opened);
+    MOLDAU_TRY_ASSIGN(out.content, detector_.read_envelope(as_text(*bytes)));
   } else if (wanted == form::json) {
-    MOLDAU_TRY_ASSIGN(out.content.value, json_.parse(as_text(*bytes)));
+    MOLDAU_TRY_ASSIGN(out.content.value, detector_.read_json(as_text(*bytes)));
+  } else if (wanted == form::consumer_offsets) {
+    MOLDAU_TRY_ASSIGN(out.content, read_group_record(record, options_.is_key));
   } else {
     MOLDAU_TRY_ASSIGN(out.content, read_simple_form(wanted, *bytes));
   }
   return out;
 }
 
-result<decoded> reader::detect(const record_view& record, bytes_view bytes) {
+result<decoded> reader::detect(const record_view& record, bytes_view bytes, bool is_for_columns) {
+  const std::optional<named_schema> named = find_schema(record);
+  if (!named) return detector_.detect(bytes);
+  auto out = named->found ? decode_registered(*named->found, is_for_columns) : std::unexpected(named->found.error());
+  if (out || !named->apparent_id || out.error().code == errc::network_exception) return out;
+  return detector::as_text_or_bytes(bytes, std::move(out.error().message));
+}
+
+std::optional<named_schema> reader::find_schema(const record_view& record) {
+  const std::optional<bytes_view>& bytes = options_.is_key ? record.key : record.value;
+  if (!bytes) return std::nullopt;
   if (schema::find_id_header(record.headers, options_.is_key) != nullptr)
-    return read_registered(form::registry, record);
-  if (begins_like_document(as_text(bytes))) return detect_json(as_text(bytes));
-  const auto id = apparent_schema_id(bytes);
-  if (!id) return as_text_or_bytes(bytes);
-  if (!schemas_) {
-    return as_text_or_bytes(bytes,
-                            fmt::format("it seems to have the schema id {}, but no schema registry is set", *id));
-  }
-  const auto found = schemas_->resolve_apparent(bytes);
-  auto out = found ? decode_registered(*found) : std::unexpected(found.error());
-  if (out || out.error().code == errc::network_exception) return out;
-  return as_text_or_bytes(bytes, std::move(out.error().message));
+    return named_schema{std::nullopt, resolve(record, options_.remembers_outages)};
+  const auto id = apparent_schema_id(*bytes);
+  if (!id) return std::nullopt;
+  if (schemas_) return named_schema{id, resolve(record, true)};
+  return named_schema{id,
+                      bad_data(fmt::format("it seems to have the schema id {}, but no schema registry is set", *id))};
 }
 
-result<decoded> reader::detect_json(std::string_view text) {
-  MOLDAU_TRY_ASSIGN(data::detected_json found, data::detect_json(text, json_, envelopes_));
-  if (!found.content) return as_text_or_bytes(as_bytes(text), std::move(found.syntax_error));
-  return decoded{.form = found.is_envelope ? form::envelope : form::json, .content = *std::move(found.content)};
-}
-
-result<decoded> reader::read_registered(form wanted, const record_view& record) {
+result<registered_data> reader::resolve(const record_view& record, bool remembers_failure) {
   if (!schemas_) return bad_data("the data's schema is in a schema registry, but none is set");
   const header_view* const header = schema::find_id_header(record.headers, options_.is_key);
-  MOLDAU_TRY_ASSIGN(const auto found, schemas_->resolve(options_.is_key ? *record.key : *record.value, header));
-  if (wanted != form::registry && wanted != found.writer->form()) {
-    return bad_data(
-        fmt::format("schema id {} is {}, not {}", found.writer->id(), name_of(found.writer->form()), name_of(wanted)));
-  }
-  return decode_registered(found);
+  const bytes_view bytes = options_.is_key ? *record.key : *record.value;
+  return remembers_failure ? schemas_->resolve_once(bytes, header, options_.remembers_outages)
+                           : schemas_->resolve(bytes, header);
+}
+
+result<decoded> reader::decode_registered(const registered_data& from, bool is_for_columns) const {
+  writer_schema& writer = *from.writer;
+  MOLDAU_TRY_ASSIGN(connect::typed_value content, is_for_columns
+                                                      ? writer.read_fields(from.payload, options_.history.get())
+                                                      : writer.read(from.payload));
+  return decoded{.form = writer.form(), .content = std::move(content), .schema_id = writer.id()};
 }
 
 result<connect::schema> reader::schema_by_id(std::int32_t id) {
   if (!schemas_) return bad_data("no schema registry is set");
   MOLDAU_TRY_ASSIGN(const auto writer, schemas_->by_id(id));
   return writer->shape();
+}
+
+result<connect::schema> reader::fields_by_id(std::int32_t id) {
+  if (!schemas_) return bad_data("no schema registry is set");
+  MOLDAU_TRY_ASSIGN(const auto writer, schemas_->by_id(id));
+  return writer->fields_shape(options_.history.get());
 }
 
 }  // namespace moldau::records

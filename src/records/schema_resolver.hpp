@@ -6,7 +6,8 @@
 #include <optional>
 #include <string>
 
-#include "records/form.hpp"
+#include "records/reader.hpp"
+#include "records/row_resolution.hpp"
 #include "schema/formats/avro_connect.hpp"
 #include "schema/formats/schema_cache.hpp"
 
@@ -28,16 +29,31 @@ class writer_schema {
   /// Errors: `invalid_record`.
   [[nodiscard]] result<connect::typed_value> read(bytes_view payload);
 
+  /// For `reader::read_fields`. Each call must pass the same history, which may be null.
+  [[nodiscard]] result<connect::typed_value> read_fields(bytes_view payload, schema_history* history);
+  [[nodiscard]] result<connect::schema> fields_shape(schema_history* history);
+  /// The conversion of the values with that exact shape; null if there is none. `payload` names a Protobuf message.
+  [[nodiscard]] result<const value_conversion*> find_conversion(const connect::schema& shape, schema_history* history,
+                                                                bytes_view payload = {});
+  /// Null if it has no shape, or no rules for versions.
+  [[nodiscard]] std::shared_ptr<const schema::type_description> describe(std::string_view message);
+
  private:
+  /// Protobuf has one for each message. The plans keep the shapes alive.
+  struct record_type {
+    bool is_open = false;
+    std::unique_ptr<const row_resolution> resolution = {};
+  };
+
+  [[nodiscard]] const schema::avro::connect_plan* exact_avro_plan();
+  [[nodiscard]] connect::schema exact_shape();
+  [[nodiscard]] result<connect::typed_value> read_exact(bytes_view payload, bool& has_undeclared);
+  [[nodiscard]] record_type& type_of(const connect::schema& shape);
+
   std::int32_t id_;
   std::shared_ptr<schema::parsed_schema> parsed_;
   std::optional<result<schema::avro::connect_plan>> avro_plan_;
-};
-
-struct registered_data {
-  std::shared_ptr<writer_schema> writer;
-  /// Valid until the resolver's next call, and as long as the record.
-  bytes_view payload;
+  std::map<const connect::abi::schema*, record_type> types_;
 };
 
 /// The schema id with which the data seems to begin. A binary number can begin with the same bytes.
@@ -51,8 +67,9 @@ class schema_resolver {
 
   /// `id_header` is the result of `schema::find_id_header`. It comes before an id in the data.
   [[nodiscard]] result<registered_data> resolve(bytes_view data, const header_view* id_header);
-  /// For data with an `apparent_schema_id`. The registry is asked only once for an id that it doesn't know.
-  [[nodiscard]] result<registered_data> resolve_apparent(bytes_view data);
+  /// The same, but the registry is asked only once for an id that it doesn't know, or with `remembers_outage` for any.
+  [[nodiscard]] result<registered_data> resolve_once(bytes_view data, const header_view* id_header,
+                                                     bool remembers_outage);
   [[nodiscard]] result<std::shared_ptr<writer_schema>> by_id(std::int32_t id);
 
   [[nodiscard]] schema::schema_cache& cache() { return cache_; }
@@ -60,7 +77,8 @@ class schema_resolver {
  private:
   schema::schema_cache cache_;
   std::map<std::int32_t, std::shared_ptr<writer_schema>> writers_;
-  std::map<std::int32_t, error> unknown_ids_;
+  /// By the bytes that name the schema.
+  std::map<std::string, error, std::less<>> failed_ids_;
   std::string prefixed_;
 };
 

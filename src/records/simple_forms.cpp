@@ -2,8 +2,6 @@
 
 #include <fmt/format.h>
 
-#include <algorithm>
-
 #include "base/assert.hpp"
 #include "moldau/connect/connector.hpp"
 #include "moldau/connect/utf8.hpp"
@@ -44,13 +42,8 @@ result<typed_value> read_window(form as, bytes_view data) {
 
 }  // namespace
 
-bool looks_like_text(std::string_view data) {
-  return std::ranges::none_of(data.substr(0, 256), [](unsigned char one) { return one < '\t'; }) &&
-         connect::is_utf8(data);
-}
-
 result<typed_value> read_simple_form(form as, bytes_view data) {
-  MOLDAU_ASSERT(as >= form::text);
+  MOLDAU_ASSERT(as >= form::text && as <= form::session);
   // They are optional, as those of Kafka's converters are.
   static const auto text = connect::schema::string().optional();
   static const auto bytes = connect::schema::bytes().optional();

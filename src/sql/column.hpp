@@ -32,9 +32,11 @@ enum class type_kind : std::uint8_t {
   list,
   map,
   structure,
+  instant_ns,
 };
 
 inline constexpr int decimal_precision_max = 38;
+inline constexpr std::string_view header_type_name = "HEADER";
 
 /// A table's column, or a part of a nested one.
 struct column {
@@ -47,8 +49,13 @@ struct column {
   std::vector<column> children = {};
   /// The name in the records. It differs from `name` where SQL would confuse two names.
   std::string field = {};
-  /// For records whose version of the schema lacks the field.
+  /// For records whose version of the schema lacks the field, unless a `records::schema_history` resolves them.
   connect::typed_value default_value = {};
+  /// Of a captured table: the column has a default or forbids null, so older rows may have got a value without an
+  /// event.
+  bool may_be_backfilled = false;
+  /// Of bytes: they also work as text.
+  bool is_header = false;
 };
 
 /// The type in DuckDB's syntax.
@@ -60,6 +67,10 @@ struct column {
   switch (of.kind) {
     case type_kind::decimal:
       return fmt::format("DECIMAL({},{})", of.precision, of.scale);
+    case type_kind::instant_ns:
+      return "TIMESTAMPTZ_NS";
+    case type_kind::bytes:
+      return std::string(of.is_header ? header_type_name : "BLOB");
     case type_kind::list:
       return type_text(of.children[0]) + "[]";
     case type_kind::map:

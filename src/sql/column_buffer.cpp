@@ -39,6 +39,7 @@ std::size_t size_bytes(type_kind kind) {
     case timestamp:
     case timestamp_ns:
     case instant:
+    case instant_ns:
       return 8;
     case interval:
     case decimal:
@@ -50,7 +51,26 @@ std::size_t size_bytes(type_kind kind) {
 
 }  // namespace
 
-column_buffer::column_buffer(const column& type) : type_(&type) {
+field_index::field_index(std::span<const column> columns) : columns_(columns) {
+  for (std::size_t i = 0; i < columns.size(); ++i) positions_.emplace(columns[i].field, i);
+}
+
+std::optional<std::size_t> field_index::find(std::string_view field, std::size_t likely) const {
+  if (likely < columns_.size() && columns_[likely].field == field) return likely;
+  const auto found = positions_.find(field);
+  return found != positions_.end() ? std::optional(found->second) : std::nullopt;
+}
+
+std::optional<std::string> field_index::find_unknown(const connect::value& row) const {
+  const bool is_map = row.kind() == value_kind::map;
+  for (std::size_t i = 0; i < (is_map ? row.map_size() : row.items().size()); ++i) {
+    const std::string_view name = is_map ? row.map_key(i).text() : row.type().field_name(i);
+    if (!(is_map ? row.map_value(i) : row.items()[i]).is_null() && !find(name, i)) return std::string(name);
+  }
+  return std::nullopt;
+}
+
+column_buffer::column_buffer(const column& type) : type_(&type), fields_(type.children) {
   for (const column& child : type.children) children_.emplace_back(child);
 }
 
@@ -84,6 +104,11 @@ void column_buffer::truncate(std::size_t rows) {
     if (children_.empty()) content_.resize(starts_.back());
     for (column_buffer& child : children_) child.truncate(starts_.back());
   }
+}
+
+void column_buffer::use_defaults(bool is_used) {
+  uses_defaults_ = is_used;
+  for (column_buffer& child : children_) child.use_defaults(is_used);
 }
 
 bool column_buffer::append(const records::cell& from) {
@@ -176,6 +201,7 @@ bool column_buffer::append_time(const connect::schema& schema, const connect::va
   const data::logical_type logical = data::logical_type_of(schema);
   const auto time = data::read_time(logical, from);
   const type_kind kind = type_->kind;
+  if (time && kind == type_kind::text) return push_string(data::time_text(logical.kind, *time));
   if (!time || common_kind(kind, time_kind_of(logical.kind, *time).value()) != kind) return false;
   // DuckDB stores the infinities as the largest number and its negative.
   if (kind == type_kind::date) {
@@ -183,7 +209,8 @@ bool column_buffer::append_time(const connect::schema& schema, const connect::va
     const std::int64_t days = data::floor_div(time->seconds, seconds_per_day);
     return std::in_range<std::int32_t>(days) && push_fixed(static_cast<std::int32_t>(days));
   }
-  const auto count = time->count(kind == type_kind::time_ns || kind == type_kind::timestamp_ns ? 9 : 6);
+  const bool is_fine = kind == type_kind::time_ns || kind == type_kind::timestamp_ns || kind == type_kind::instant_ns;
+  const auto count = time->count(is_fine ? 9 : 6);
   if (kind == type_kind::interval) return count && push_fixed(stored_interval{.microseconds = *count});
   if (time->infinity != 0) return push_fixed(time->infinity * std::numeric_limits<std::int64_t>::max());
   return count && push_fixed(*count);
@@ -215,31 +242,27 @@ bool column_buffer::append_entries(const connect::schema& schema, const connect:
 }
 
 bool column_buffer::append_fields(const connect::value& from) {
-  if (find_unknown_field(type_->children, from)) return false;
+  static const connect::schema none;
+  const bool is_map = from.kind() == value_kind::map;
+  for (std::size_t i = 0; i < (is_map ? from.map_size() : from.items().size()); ++i) {
+    const connect::value& field = is_map ? from.map_value(i) : from.items()[i];
+    const auto position = fields_.find(is_map ? from.map_key(i).text() : from.type().field_name(i), i);
+    if (!position && field.is_null()) continue;
+    // A child that has this row already means that the name comes twice.
+    if (!position || children_[*position].size() > size_) return false;
+    if (!children_[*position].append(is_map ? none : from.type().field_type(i), field)) return false;
+  }
   for (column_buffer& child : children_) {
-    const connect::typed_value field = field_of(from, child.type());
-    if (!child.append(field.schema, field.value)) return false;
+    if (child.size() > size_) continue;
+    const connect::typed_value& fallback = child.type().default_value;
+    if (is_map || !uses_defaults_) {
+      child.append_null();
+    } else if (!child.append(fallback.schema, fallback.value)) {
+      return false;
+    }
   }
   ++size_;
   return true;
-}
-
-connect::typed_value field_of(const connect::value& row, const column& wanted) {
-  if (row.kind() != value_kind::structure) return {{}, row[wanted.field]};
-  const auto index = row.type().index_of(wanted.field);
-  if (!index) return wanted.default_value;
-  return {row.type().field_type(*index), row.items()[*index]};
-}
-
-std::optional<std::string> find_unknown_field(std::span<const column> columns, const connect::value& row) {
-  const bool is_map = row.kind() == value_kind::map;
-  for (std::size_t i = 0; i < (is_map ? row.map_size() : row.items().size()); ++i) {
-    const std::string_view name = is_map ? row.map_key(i).text() : row.type().field_name(i);
-    if ((i < columns.size() && columns[i].field == name) || (is_map ? row.map_value(i) : row.items()[i]).is_null())
-      continue;
-    if (std::ranges::find(columns, name, &column::field) == columns.end()) return std::string(name);
-  }
-  return std::nullopt;
 }
 
 }  // namespace moldau::sql

@@ -6,12 +6,28 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <unordered_map>
 #include <vector>
 
 #include "records/cell.hpp"
 #include "sql/column.hpp"
 
 namespace moldau::sql {
+
+/// Finds the column of a field in constant time. The columns must outlive it.
+class field_index {
+ public:
+  explicit field_index(std::span<const column> columns);
+
+  /// `likely` is the position to try first.
+  [[nodiscard]] std::optional<std::size_t> find(std::string_view field, std::size_t likely) const;
+  /// The name of a field of a structure or a map that isn't null and has no column, if there is one.
+  [[nodiscard]] std::optional<std::string> find_unknown(const connect::value& row) const;
+
+ private:
+  std::span<const column> columns_;
+  std::unordered_map<std::string_view, std::size_t> positions_;
+};
 
 /// One column of a batch of rows. It takes a value only if its type holds that value exactly.
 ///
@@ -30,6 +46,8 @@ class column_buffer {
   void append_integer(std::int64_t number) { push_fixed(number); }
   void append_null();
   void truncate(std::size_t rows);
+  /// Whether a field that a structure lacks gets its column's default, as it does at first. Otherwise it is null.
+  void use_defaults(bool is_used);
 
   [[nodiscard]] const column& type() const { return *type_; }
   [[nodiscard]] std::size_t size() const { return size_; }
@@ -63,12 +81,8 @@ class column_buffer {
   std::string content_;
   std::vector<std::size_t> starts_ = {0};
   std::vector<column_buffer> children_;
+  field_index fields_;
+  bool uses_defaults_ = true;
 };
-
-/// The field of a structure or a map that belongs in this column.
-[[nodiscard]] connect::typed_value field_of(const connect::value& row, const column& wanted);
-
-/// The name of a field of a structure or a map that isn't null and has no column, if there is one.
-[[nodiscard]] std::optional<std::string> find_unknown_field(std::span<const column> columns, const connect::value& row);
 
 }  // namespace moldau::sql

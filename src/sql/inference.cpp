@@ -58,8 +58,7 @@ std::optional<type_kind> time_kind_of(data::logical_kind logical, const data::ex
     case data::logical_kind::local_timestamp:
       return has_nanoseconds ? type_kind::timestamp_ns : type_kind::timestamp;
     case data::logical_kind::instant:
-      // Few of DuckDB's functions take nanoseconds with a zone.
-      return has_nanoseconds ? type_kind::timestamp_ns : type_kind::instant;
+      return has_nanoseconds ? type_kind::instant_ns : type_kind::instant;
     case data::logical_kind::duration:
       return has_nanoseconds ? type_kind::json : type_kind::interval;
     default:
@@ -71,8 +70,8 @@ type_kind common_kind(type_kind a, type_kind b) {
   using enum type_kind;
   if (a == b) return a;
   static constexpr std::pair<type_kind, type_kind> widenings[] = {
-      {integer, decimal},        {text, bytes},          {time, time_ns}, {time, interval}, {date, timestamp},
-      {timestamp, timestamp_ns}, {instant, timestamp_ns}};
+      {integer, decimal},        {text, bytes},        {time, time_ns}, {time, interval}, {date, timestamp},
+      {timestamp, timestamp_ns}, {instant, instant_ns}};
   for (const auto& [narrow, wide] : widenings) {
     if ((a == narrow && b == wide) || (a == wide && b == narrow)) return wide;
   }
@@ -96,7 +95,10 @@ type_inference& type_inference::child(std::string_view field) {
 }
 
 void type_inference::add_schema(const connect::schema& schema) {
+  is_open_ |= !schema;
   if (!schema) return;
+  is_required_ |= !schema.is_optional();
+  is_header_ |= schema.type() == connect::schema_type::bytes && schema.name() == header_type_name;
   if (const auto value = schema.default_value()) default_value_ = {schema, *value};
   const data::logical_kind logical = data::logical_type_of(schema).kind;
   if (const auto time = time_kind_of(logical)) {
@@ -129,6 +131,7 @@ void type_inference::add_value(const connect::schema& schema, const connect::val
   if (time_kind_of(logical.kind)) {
     const auto read = data::read_time(logical, value);
     widen(read ? time_kind_of(logical.kind, *read).value() : type_kind::json);
+    fits_nanoseconds_ = fits_nanoseconds_ && (!read || read->infinity != 0 || read->count(9));
   } else if (logical.kind == data::logical_kind::decimal) {
     add_number(data::read_decimal(value).value_or(connect::value()));
   } else if (value.kind() == value_kind::boolean) {
@@ -195,12 +198,23 @@ void type_inference::choose_number_type(column& out) const {
 }
 
 column type_inference::to_column(unique_names taken) const {
-  column out{.kind = kind_.value_or(type_kind::text), .field = field_, .default_value = default_value_};
+  return make_column(std::move(taken), is_captured_);
+}
+
+column type_inference::make_column(unique_names taken, bool is_captured) const {
+  column out{.kind = kind_.value_or(is_open_ ? type_kind::json : type_kind::text),
+             .field = field_,
+             .default_value = is_captured ? connect::typed_value() : default_value_,
+             .may_be_backfilled = is_captured && (is_required_ || default_value_.schema),
+             .is_header = is_header_};
+  // No type of DuckDB holds both nanoseconds and Go's zero time, which is in the year 1.
+  if ((out.kind == type_kind::instant_ns || out.kind == type_kind::timestamp_ns) && !fits_nanoseconds_)
+    out.kind = type_kind::text;
   if (out.kind == type_kind::decimal || out.kind == type_kind::float64) choose_number_type(out);
   if (out.kind == type_kind::structure && children_.empty()) out.kind = type_kind::json;
   if (out.kind == type_kind::json) return out;
   for (const type_inference& one : children_) {
-    out.children.push_back(one.to_column());
+    out.children.push_back(one.make_column({}, is_captured));
     out.children.back().name = taken.add(one.field_);
   }
   return out;

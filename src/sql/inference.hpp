@@ -33,6 +33,8 @@ class type_inference {
 
   /// The defaults of later schemas replace those of earlier ones.
   void add_schema(const connect::schema& schema);
+  /// The rows are a captured table's, whose defaults say nothing about its older rows.
+  void mark_captured() { is_captured_ = true; }
   /// `schema` may be none.
   void add(const connect::schema& schema, const connect::value& value);
 
@@ -47,6 +49,7 @@ class type_inference {
   void add_entries(const connect::schema& schema, const connect::value& map);
   type_inference& child(std::string_view field);
   void choose_number_type(column& out) const;
+  [[nodiscard]] column make_column(unique_names taken, bool is_captured) const;
 
   std::optional<type_kind> kind_;
   int depth_ = 0;
@@ -62,6 +65,13 @@ class type_inference {
   std::int64_t scale_ = 0;
   bool fits_double_ = true;
   bool is_declared_decimal_ = false;
+  /// Whether all times are between 1677 and 2262.
+  bool fits_nanoseconds_ = true;
+  /// A schema has this field, but leaves its type open.
+  bool is_open_ = false;
+  bool is_required_ = false;
+  bool is_header_ = false;
+  bool is_captured_ = false;
 };
 
 }  // namespace moldau::sql

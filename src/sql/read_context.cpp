@@ -51,6 +51,28 @@ void read_context::warn(std::string_view sentence) {
   options_.on_warning(sentence);
 }
 
+void read_context::warn_once(const std::string& sentence) {
+  const std::scoped_lock lock(mutex_);
+  if (given_warnings_.insert(sentence).second) options_.on_warning(sentence);
+}
+
+void read_context::note_scan(const offset_range& range) {
+  const std::scoped_lock lock(mutex_);
+  scanned_ranges_.push_back(range);
+}
+
+std::vector<offset_range> read_context::scanned_ranges() {
+  const std::scoped_lock lock(mutex_);
+  return scanned_ranges_;
+}
+
+void read_context::restart(std::vector<offset_range> more_samples) {
+  const std::scoped_lock lock(mutex_);
+  more_samples_ = std::move(more_samples);
+  done_ = planned_ = 0;
+  skipped_ = 0;
+}
+
 result<void> read_context::skip_record(const topic_partition& partition, offset at, const error& why) {
   std::string message =
       fmt::format("{}\n  the record is at offset {} in {}", why.message, at.value(), describe_partition(partition));

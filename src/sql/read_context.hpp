@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <map>
 #include <mutex>
+#include <set>
 #include <stop_token>
 #include <string>
 #include <utility>
@@ -54,11 +55,23 @@ class read_context {
 
   void add_progress(std::int64_t done, std::int64_t planned);
   void warn(std::string_view sentence);
+  void warn_once(const std::string& sentence);
 
   /// Counts the record if `why` is its own fault and the options skip such records. Otherwise returns the error with
   /// the record's place and the remedies.
   [[nodiscard]] result<void> skip_record(const topic_partition& partition, offset at, const error& why);
   void report_skipped_records();
+
+  /// A scan will read the range.
+  void note_scan(const offset_range& range);
+  [[nodiscard]] std::vector<offset_range> scanned_ranges();
+  /// A record has a field or a type that the sample lacked.
+  void note_misfit() { has_misfit_ = true; }
+  [[nodiscard]] bool has_misfit() const { return has_misfit_; }
+
+  /// Prepares for a second run of the statement, whose samples also include these ranges. No read may be under way.
+  void restart(std::vector<offset_range> more_samples);
+  [[nodiscard]] const std::vector<offset_range>& more_samples() const { return more_samples_; }
 
   void note_tombstone() { has_read_tombstone_ = true; }
   [[nodiscard]] bool has_read_tombstone() const { return has_read_tombstone_; }
@@ -67,7 +80,11 @@ class read_context {
   read_options options_;
   std::stop_token stop_;
   std::atomic<bool> has_read_tombstone_ = false;
+  std::atomic<bool> has_misfit_ = false;
+  std::vector<offset_range> more_samples_;
   std::mutex mutex_;
+  std::vector<offset_range> scanned_ranges_;
+  std::set<std::string> given_warnings_;
   std::vector<client::consumer> idle_consumers_;
   std::int64_t done_ = 0;
   std::int64_t planned_ = 0;

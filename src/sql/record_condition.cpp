@@ -8,6 +8,7 @@
 #include "data/change_event.hpp"
 #include "data/json.hpp"
 #include "moldau/connect/utf8.hpp"
+#include "records/schema_history.hpp"
 #include "sql/inference.hpp"
 #include "sql/row_decoder.hpp"
 
@@ -16,9 +17,11 @@ namespace {
 
 connect::typed_value read_headers(std::span<const header_view> headers) {
   static const auto texts = connect::schema::map(connect::schema::string(), connect::schema::string());
+  static const auto mixed =
+      connect::schema::map(connect::schema::string(), connect::schema::bytes().named(header_type_name));
   const connect::value map = header_map(headers);
   if (std::ranges::any_of(headers, [](const auto& one) { return one.value && !connect::is_utf8(as_text(*one.value)); }))
-    return {texts, map};
+    return {mixed, map};
   std::vector<connect::value::entry> entries;
   for (std::size_t i = 0; i < map.map_size(); ++i) {
     const connect::value& bytes = map.map_value(i);
@@ -33,9 +36,17 @@ result<record_condition> record_condition::make(std::string_view condition, cons
   MOLDAU_TRY_ASSIGN(const auto key_form, records::parse_form(options.key_type));
   MOLDAU_TRY_ASSIGN(const auto value_form, records::parse_form(options.value_type));
   MOLDAU_TRY_ASSIGN(auto query, record_query::make(fmt::format("SELECT * FROM record WHERE {}", condition), false));
-  return record_condition(std::move(query),
-                          records::reader({.is_key = true, .form = key_form, .registry = options.registry}),
-                          records::reader({.form = value_form, .registry = options.registry}));
+  return record_condition(std::move(query), {.is_key = true, .form = key_form, .registry = options.registry},
+                          {.form = value_form, .registry = options.registry});
+}
+
+records::reader& record_condition::reader_for(std::string_view topic, bool is_key) {
+  auto& readers = is_key ? key_readers_ : value_readers_;
+  if (const auto known = readers.find(topic); known != readers.end()) return known->second;
+  records::reader_options options = is_key ? keys_ : values_;
+  options.form = records::form_for_topic(topic, options.form);
+  options.history = records::make_topic_history(options, topic);
+  return readers.try_emplace(std::string(topic), std::move(options)).first->second;
 }
 
 result<connect::typed_value> record_condition::read_part(const fetched_record& from, record_part part) {
@@ -49,7 +60,9 @@ result<connect::typed_value> record_condition::read_part(const fetched_record& f
   if (part == record_part::timestamp)
     return typed_value{instant, record.timestamp_ms < 0 ? nullptr : connect::value::timestamp(record.timestamp_ms)};
   const bool is_key = part == record_part::key;
-  MOLDAU_TRY_ASSIGN(records::decoded read, (is_key ? keys_ : values_).read(record));
+  records::reader& reader = reader_for(from.topic, is_key);
+  MOLDAU_TRY_ASSIGN(records::decoded read,
+                    part == record_part::value ? reader.read(record) : reader.read_fields(record));
   if (is_key || part == record_part::value) {
     if (read.form == records::form::json) return typed_value{{}, as_text(is_key ? *record.key : *record.value)};
     if (is_key || !has_fields(read.content.value)) return std::move(read.content);

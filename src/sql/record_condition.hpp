@@ -1,5 +1,6 @@
 #pragma once
 
+#include <map>
 #include <span>
 #include <string>
 #include <string_view>
@@ -29,13 +30,17 @@ class record_condition {
   [[nodiscard]] std::vector<std::string> take_warnings() { return query_.checker().take_warnings(); }
 
  private:
-  record_condition(record_query query, records::reader keys, records::reader values)
+  record_condition(record_query query, records::reader_options keys, records::reader_options values)
       : query_(std::move(query)), keys_(std::move(keys)), values_(std::move(values)) {}
+  [[nodiscard]] records::reader& reader_for(std::string_view topic, bool is_key);
   [[nodiscard]] result<connect::typed_value> read_part(const fetched_record& from, record_part part);
 
   record_query query_;
-  records::reader keys_;
-  records::reader values_;
+  records::reader_options keys_;
+  records::reader_options values_;
+  /// By topic.
+  std::map<std::string, records::reader, std::less<>> key_readers_;
+  std::map<std::string, records::reader, std::less<>> value_readers_;
 };
 
 }  // namespace moldau::sql

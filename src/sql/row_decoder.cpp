@@ -52,10 +52,14 @@ std::string describe_cell(const records::cell& from) {
   return data::to_json(data::to_readable(from.type != nullptr ? *from.type : connect::schema(), from.value));
 }
 
-std::unexpected<error> misfit(std::string value, const column& wanted) {
-  return fail(errc::invalid_record,
-              fmt::format("{} doesn't fit the column {} of type {}; {}", shorten(std::move(value)),
-                          quote_name(wanted.name), shorten(type_text(wanted)), sample_remedy));
+std::string describe_misfit(std::string value, const column& wanted) {
+  return fmt::format("{} doesn't fit the column {} of type {}", shorten(std::move(value)), quote_name(wanted.name),
+                     shorten(type_text(wanted)));
+}
+
+/// Whether the reader has already given such a record the defaults of its own type.
+bool is_resolved(records::form form, const records::reader_options& options) {
+  return options.history && (form == records::form::avro || form == records::form::protobuf);
 }
 
 /// PostgreSQL doesn't log a large value that an update leaves unchanged, so the event has a placeholder.
@@ -95,7 +99,8 @@ row_decoder::row_decoder(const topic_layout& layout, row_options options)
       options_(std::move(options)),
       fields_(layout.values, chosen_fields(layout, options_.columns)),
       keys_(layout.keys),
-      values_(layout.values) {
+      values_(layout.values),
+      known_fields_(layout.fields()) {
   MOLDAU_ASSERT(!options_.columns.empty());
   for (const std::size_t index : options_.columns) {
     buffers_.emplace_back(layout.columns[index]);
@@ -107,6 +112,11 @@ row_decoder::row_decoder(const topic_layout& layout, row_options options)
 
 void row_decoder::truncate(std::size_t rows) {
   for (column_buffer& buffer : buffers_) buffer.truncate(rows);
+}
+
+std::unexpected<error> row_decoder::refuse_misfit(const std::string& what) {
+  has_misfit_ = true;
+  return fail(errc::invalid_record, fmt::format("{}; {}", what, sample_remedy));
 }
 
 result<void> row_decoder::append(partition_id partition, const record_view& record) {
@@ -126,12 +136,11 @@ result<records::row_view> row_decoder::read_fields(const record_view& record) {
 }
 
 result<void> row_decoder::check_all_fields(const record_view& record) {
-  MOLDAU_TRY_ASSIGN(const records::decoded value, values_.read(record));
+  MOLDAU_TRY_ASSIGN(const records::decoded value, values_.read_fields(record));
   MOLDAU_TRY_ASSIGN(const data::row_change change, data::read_row(value.content));
-  const auto unknown = find_unknown_field(layout_.fields(), change.row.value);
+  const auto unknown = known_fields_.find_unknown(change.row.value);
   if (!unknown) return {};
-  return fail(errc::invalid_record,
-              fmt::format("the field {} has no column; {}", quote_name(shorten(*unknown)), sample_remedy));
+  return refuse_misfit(fmt::format("the field {} has no column", quote_name(shorten(*unknown))));
 }
 
 result<void> row_decoder::append_row(partition_id partition, const record_view& record) {
@@ -140,18 +149,27 @@ result<void> row_decoder::append_row(partition_id partition, const record_view& 
       row.operation == data::row_operation::remove || row.operation == data::row_operation::truncate;
   if (is_removal && options_.is_current_table) return {};
   if (options_.needs_all_fields) MOLDAU_TRY(check_all_fields(record));
-  const bool has_defaults = !is_removal && row.form != records::form::json;
+  if (uses_defaults_ == is_resolved(row.form, layout_.values)) {
+    uses_defaults_ = !uses_defaults_;
+    for (column_buffer& buffer : buffers_) buffer.use_defaults(uses_defaults_);
+  }
+  const bool has_defaults =
+      uses_defaults_ && row.operation == data::row_operation::none && row.form != records::form::json;
   auto next_cell = row.cells.begin();
   for (std::size_t i = 0; i < buffers_.size(); ++i) {
     column_buffer& to = buffers_[i];
     const column_source source = layout_.sources[options_.columns[i]];
     if (source == column_source::field) {
       const records::cell& cell = *next_cell++;
-      if (options_.is_current_table) MOLDAU_TRY(check_available(cell, to.type()));
+      if (options_.is_current_table) {
+        MOLDAU_TRY(check_available(cell, to.type()));
+        if (to.type().may_be_backfilled && cell.kind == records::cell_kind::missing)
+          backfilled_columns_.insert(to.type().name);
+      }
       const connect::typed_value& fallback = to.type().default_value;
       const bool is_default = has_defaults && cell.kind == records::cell_kind::missing;
       if (!(is_default ? to.append(fallback.schema, fallback.value) : to.append(cell)))
-        return misfit(describe_cell(cell), to.type());
+        return refuse_misfit(describe_misfit(describe_cell(cell), to.type()));
     } else if (source == column_source::partition) {
       to.append_integer(partition.value());
     } else if (source == column_source::offset) {
@@ -160,7 +178,7 @@ result<void> row_decoder::append_row(partition_id partition, const record_view& 
       MOLDAU_TRY_ASSIGN(const bool fits, source == column_source::operation
                                              ? to.append({}, operation_name(row.operation, record))
                                              : append_part(source, record, to));
-      if (!fits) return misfit("the record", to.type());
+      if (!fits) return refuse_misfit(describe_misfit("the record", to.type()));
     }
   }
   return {};
@@ -184,7 +202,9 @@ result<bool> row_decoder::append_part(column_source source, const record_view& r
   const std::optional<bytes_view>& bytes = is_key ? record.key : record.value;
   if (!bytes) return to.append({}, nullptr);
   if (!(is_key ? layout_.decodes_keys : layout_.decodes_values)) return to.append_bytes(as_text(*bytes));
-  MOLDAU_TRY_ASSIGN(const records::decoded decoded, (is_key ? keys_ : values_).read(record));
+  // `_value` shows a record as it was written.
+  MOLDAU_TRY_ASSIGN(const records::decoded decoded, is_key ? keys_.read_fields(record) : values_.read(record));
+  if (is_key) to.use_defaults(!is_resolved(decoded.form, layout_.keys));
   return to.append(decoded.content.schema, decoded.content.value);
 }
 

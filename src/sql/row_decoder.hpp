@@ -1,6 +1,8 @@
 #pragma once
 
+#include <set>
 #include <span>
+#include <string>
 #include <vector>
 
 #include "records/column_reader.hpp"
@@ -36,12 +38,19 @@ class row_decoder {
   [[nodiscard]] std::size_t size() const { return buffers_.front().size(); }
   [[nodiscard]] std::span<const column_buffer> buffers() const { return buffers_; }
 
+  /// Whether `append` has refused a record because the columns lack its field or type.
+  [[nodiscard]] bool has_misfit() const { return has_misfit_; }
+  /// With `is_current_table`: the names of the columns that are null in some rows, although the source's table may
+  /// have a value.
+  [[nodiscard]] const std::set<std::string>& backfilled_columns() const { return backfilled_columns_; }
+
  private:
   [[nodiscard]] result<void> append_row(partition_id partition, const record_view& record);
   [[nodiscard]] result<records::row_view> read_fields(const record_view& record);
   [[nodiscard]] result<void> check_all_fields(const record_view& record);
   [[nodiscard]] result<bool> append_part(column_source source, const record_view& record, column_buffer& to);
   void truncate(std::size_t rows);
+  [[nodiscard]] std::unexpected<error> refuse_misfit(const std::string& what);
 
   const topic_layout& layout_;
   row_options options_;
@@ -49,7 +58,11 @@ class row_decoder {
   records::reader keys_;
   records::reader values_;
   std::vector<column_buffer> buffers_;
+  field_index known_fields_;
+  std::set<std::string> backfilled_columns_;
   bool reads_fields_ = false;
+  bool uses_defaults_ = true;
+  bool has_misfit_ = false;
 };
 
 }  // namespace moldau::sql

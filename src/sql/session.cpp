@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "sql/resampling.hpp"
 #include "sql/topic_catalog.hpp"
 #include "sql/topic_writer.hpp"
 
@@ -88,11 +89,13 @@ result<void> session::execute(const std::string& text, result_sink& sink, const 
 result<void> session::run(const statement& one, result_sink& sink, const std::stop_token& stop) {
   may_define_value_ |= !one.is_query && fold_case(one.text).contains("_value");
   topics_->begin_statement({.stop = stop, .needs_all_fields = one.may_have_star});
-  return execute(one.text, sink, stop);
+  if (!one.is_query) return execute(one.text, sink, stop);
+  return run_with_resampling(*topics_, sink, [&](result_sink& to) { return execute(one.text, to, stop); });
 }
 
 result<void> session::write_parquet(const statement& query, const std::string& path, const std::stop_token& stop) {
   statement copy = query;
+  copy.is_query = false;
   // A sum of integers is a HUGEINT, which DuckDB would write as a double.
   copy.text = fmt::format(
       "COPY (SELECT replace_type(COLUMNS(*), NULL::HUGEINT, NULL::DECIMAL(38,0)) FROM ({})) TO {} "

@@ -75,6 +75,8 @@ class catalog {
   /// Whether `FROM name` means one of these tables rather than a file. The table need not exist.
   [[nodiscard]] virtual bool is_table_name(const std::string& name) const = 0;
   [[nodiscard]] virtual result<std::shared_ptr<const table>> open(const table_request& request) = 0;
+  /// The statement has emptied a pipe, so it can't run again.
+  virtual void note_pipe() {}
 };
 
 }  // namespace moldau::sql

@@ -15,6 +15,37 @@ void topic_catalog::begin_statement(statement_options statement) {
   statement_ = std::move(statement);
   context_ = std::make_shared<read_context>(options_, statement_.stop);
   topics_.clear();
+  has_read_pipe_ = false;
+}
+
+bool topic_catalog::has_partial_sample() const {
+  return std::ranges::any_of(topics_, [](const auto& topic) {
+    return std::ranges::any_of(topic.second.layouts,
+                               [](const auto& one) { return one.second && one.second->unsampled_bytes > 0; });
+  });
+}
+
+bool topic_catalog::widen_samples() {
+  // A mistyped name must not cost a long wait.
+  constexpr std::uint64_t searched_bytes_max = std::uint64_t{256} << 20U;
+  if (has_read_pipe_ || !has_partial_sample()) return false;
+  std::vector<offset_range> ranges = context_->scanned_ranges();
+  if (!ranges.empty() && (!context_->has_misfit() || options_.skips_bad_records)) return false;
+  if (ranges.empty()) {
+    // The query has failed before it read anything, so it may name a rare field.
+    for (const auto& [name, topic] : topics_) {
+      const auto may_lack_field = [](const auto& one) {
+        return one.second && one.second->has_inferred_fields && one.second->unsampled_bytes > 0 &&
+               one.second->unsampled_bytes <= searched_bytes_max;
+      };
+      if (std::ranges::any_of(topic.layouts, may_lack_field))
+        ranges.insert(ranges.end(), topic.ranges.begin(), topic.ranges.end());
+    }
+    if (ranges.empty()) return false;
+  }
+  context_->restart(std::move(ranges));
+  for (auto& [name, topic] : topics_) topic.layouts.clear();
+  return true;
 }
 
 result<void> topic_catalog::finish_statement() {

@@ -35,6 +35,12 @@ class topic_catalog final : public catalog {
   result<std::vector<std::string>> list_tables() override;
   bool is_table_name(const std::string& name) const override;
   result<std::shared_ptr<const table>> open(const table_request& request) override;
+  void note_pipe() override { has_read_pipe_ = true; }
+
+  /// Whether the statement's columns come from only a part of some topic.
+  [[nodiscard]] bool has_partial_sample() const;
+  /// After a failure: prepares to run the statement again with larger samples, if those may help. The offsets stay.
+  [[nodiscard]] bool widen_samples();
 
   /// The columns of all topics that statements have used.
   [[nodiscard]] const std::set<std::string>& seen_columns() const { return seen_columns_; }
@@ -61,6 +67,7 @@ class topic_catalog final : public catalog {
   statement_options statement_;
   std::shared_ptr<read_context> context_;
   std::map<std::string, open_topic> topics_;
+  bool has_read_pipe_ = false;
 };
 
 }  // namespace moldau::sql

@@ -7,8 +7,8 @@
 
 #include "data/change_event.hpp"
 #include "data/field_path.hpp"
-#include "data/json.hpp"
 #include "moldau/connect/utf8.hpp"
+#include "records/schema_history.hpp"
 #include "sql/inference.hpp"
 #include "sql/partition_reader.hpp"
 
@@ -19,13 +19,14 @@ namespace {
 constexpr std::int64_t sample_records = 4000;
 constexpr std::size_t sample_bytes = std::size_t{8} << 20U;
 constexpr std::size_t sample_partitions_max = 32;
-constexpr std::size_t schema_versions_max = 100;
 
 /// The forms of the sampled keys, or of the values.
 struct seen_forms {
   bool has_bytes = false;
   bool has_registry = false;
   bool needs_decoding = false;
+  /// Of Avro and Protobuf, whose records are read through the other versions.
+  std::set<std::int32_t> versioned_ids = {};
 
   void add(records::form form) {
     using enum records::form;
@@ -33,23 +34,61 @@ struct seen_forms {
     has_registry |= records::needs_registry(form);
     needs_decoding |= form != detect && form != json && form != text && form != bytes;
   }
+  void add(const records::decoded& one) {
+    add(one.form);
+    if (one.form == records::form::avro || one.form == records::form::protobuf) versioned_ids.insert(*one.schema_id);
+  }
   [[nodiscard]] column raw_column() const { return {.kind = has_bytes ? type_kind::bytes : type_kind::text}; }
 };
 
+/// The topic's subject may have another name, or be forbidden. Returns whether the sampled records are affected.
+result<bool> complete_history(records::reader_options& of, const std::string& topic,
+                              const std::set<std::int32_t>& seen_ids) {
+  if (seen_ids.empty()) return false;
+  MOLDAU_TRY_ASSIGN(const std::vector<std::int32_t> known, of.history->ids());
+  if (std::ranges::all_of(seen_ids, [&](std::int32_t id) { return std::ranges::count(known, id) > 0; })) return false;
+  of.history = records::make_topic_history(of, topic, {seen_ids.begin(), seen_ids.end()});
+  return !known.empty() || seen_ids.size() > 1;
+}
+
 class sampler {
  public:
-  sampler(read_context& context, std::string topic, records::form key_form, records::form value_form)
+  /// `readers` has only the options for keys and values.
+  sampler(read_context& context, std::string topic, topic_layout readers)
       : context_(context),
         topic_(std::move(topic)),
-        layout_{.keys = {.is_key = true, .form = key_form, .registry = context.options().registry},
-                .values = {.form = value_form, .registry = context.options().registry}},
+        layout_(std::move(readers)),
         key_reader_(layout_.keys),
         value_reader_(layout_.values) {
-    key_forms_.add(key_form);
-    value_forms_.add(value_form);
+    key_forms_.add(layout_.keys.form);
+    value_forms_.add(layout_.values.form);
+  }
+
+  result<void> add_samples(std::span<const offset_range> ranges) {
+    std::vector<offset_range> filled(ranges.begin(), ranges.end());
+    std::erase_if(filled, [](const offset_range& range) { return range.size() == 0; });
+    for (const offset_range& range : filled) unsampled_offsets_ += range.size();
+    const bool takes_all = context_.options().samples_all;
+    const std::size_t count = takes_all ? 0 : std::min(filled.size(), sample_partitions_max);
+    for (std::size_t i = 0; i < count; ++i) MOLDAU_TRY(add_both_ends(filled[i * filled.size() / count], count));
+    for (const offset_range& range : takes_all ? filled : context_.more_samples()) {
+      if (range.partition.topic == topic_) context_.add_progress(0, range.size());
+    }
+    for (const offset_range& range : takes_all ? filled : context_.more_samples()) {
+      if (range.partition.topic == topic_) MOLDAU_TRY(add_range(range));
+    }
+    return {};
+  }
+
+  /// The readers' options, if the sample has met versions that their histories lack. The sample must then be repeated.
+  result<std::optional<topic_layout>> complete_histories() {
+    MOLDAU_TRY_ASSIGN(const bool has_new_keys, complete_history(layout_.keys, topic_, key_forms_.versioned_ids));
+    MOLDAU_TRY_ASSIGN(const bool has_new_values, complete_history(layout_.values, topic_, value_forms_.versioned_ids));
+    return has_new_keys || has_new_values ? std::optional(layout_) : std::nullopt;
   }
 
   result<void> add_range(const offset_range& range) {
+    unsampled_offsets_ -= range.size();
     return for_each_record(context_, range, [&](const record_view& record) { return add_record(record); });
   }
 
@@ -59,6 +98,7 @@ class sampler {
     for (partition_reader head(context_, range);
          count < sample_records / static_cast<std::int64_t>(partitions) && bytes < sample_bytes / partitions; ++count) {
       MOLDAU_TRY_ASSIGN(const record_view* const record, head.next());
+      unsampled_offsets_ -= record == nullptr ? range.size() : record->offset + 1 - range.begin;
       if (record == nullptr) return {};
       MOLDAU_TRY(add_record(*record));
       bytes += record->value.value_or(bytes_view()).size();
@@ -71,17 +111,15 @@ class sampler {
   /// Adds the versions that the sample may have missed. The subject may have another name or be forbidden, and an empty
   /// topic may have no registry. None of that is an error: a record with an unexpected field is still noticed.
   void add_registered_schemas() {
-    const auto& registry = layout_.values.registry;
-    if (!registry || (has_records_ && !value_forms_.has_registry)) return;
-    const std::string subject = topic_ + "-value";
-    const auto listed = registry->request("GET", fmt::format("/subjects/{}/versions", subject));
-    const connect::value versions = data::parse_json(listed.value_or("[]")).value_or(connect::value());
-    for (const connect::value& number : versions.items().last(std::min(versions.items().size(), schema_versions_max))) {
-      const auto version = registry->version_of(subject, static_cast<std::int32_t>(number.integer()));
-      if (!version) continue;
-      connect::schema schema = value_reader_.schema_by_id(version->id).value_or(connect::schema());
+    if (!layout_.values.history || (sampled_records_ > 0 && !value_forms_.has_registry)) return;
+    for (const std::int32_t id : value_forms_.versioned_ids) {
+      const auto names = layout_.values.history->find_record_names(id);
+      if (names) schema_names_.insert(names->begin(), names->end());
+    }
+    for (const std::int32_t id : layout_.values.history->ids().value_or(std::vector<std::int32_t>())) {
+      connect::schema schema = value_reader_.fields_by_id(id).value_or(connect::schema());
       // Protobuf records may hold another message than the schema's first.
-      if (!schema || (has_records_ && !schema_names_.contains(schema.name()))) continue;
+      if (!schema || (sampled_records_ > 0 && !schema_names_.contains(schema.name()))) continue;
       if (has_changes_) schema = data::find_field_type(schema, "after");
       if (schema && schema.type() == connect::schema_type::structure) rows_.add_schema(schema);
     }
@@ -89,8 +127,8 @@ class sampler {
 
   topic_layout finish() && {
     if (!has_rows_ && !bytes_reason_.empty()) {
-      context_.warn(fmt::format("the values of '{}' are read as bytes, unless --value-type names their type: {}",
-                                topic_, bytes_reason_));
+      context_.warn_once(fmt::format("the values of '{}' are read as bytes, unless --value-type names their type: {}",
+                                     topic_, bytes_reason_));
     }
     unique_names reserved;
     for (const char* const name : {"_partition", "_offset", "_timestamp", "_key", "_headers", "_value", "_record"})
@@ -100,6 +138,12 @@ class sampler {
       added.name = name;
       layout_.add(source, std::move(added));
     };
+    if (unsampled_offsets_ > 0) {
+      const std::uint64_t average_bytes = (sampled_bytes_ / std::max<std::uint64_t>(sampled_records_, 1)) + 1;
+      layout_.unsampled_bytes =
+          std::min<std::uint64_t>(static_cast<std::uint64_t>(unsampled_offsets_), UINT32_MAX) * average_bytes;
+    }
+    layout_.has_inferred_fields = has_rows_ && value_forms_.versioned_ids.empty();
     layout_.decodes_keys = key_forms_.needs_decoding;
     layout_.decodes_values = value_forms_.needs_decoding;
     add(column_source::partition, "_partition", {.kind = type_kind::integer});
@@ -110,8 +154,9 @@ class sampler {
     if (column row = rows_.to_column(reserved); row.kind == type_kind::structure) {
       for (column& field : row.children) layout_.add(column_source::field, std::move(field));
     }
-    add(column_source::headers, "_headers",
-        {.kind = type_kind::map, .children = {column{}, header_forms_.raw_column()}});
+    column header = header_forms_.raw_column();
+    header.is_header = header_forms_.has_bytes;
+    add(column_source::headers, "_headers", {.kind = type_kind::map, .children = {column{}, header}});
     const column decoded = has_rows_ ? column{.kind = type_kind::json} : scalars_.to_column();
     add(column_source::value, "_value", layout_.decodes_values ? decoded : value_forms_.raw_column());
     return std::move(layout_);
@@ -120,12 +165,13 @@ class sampler {
  private:
   /// Ignores bad records: the scan reports those that the query needs.
   result<void> add_record(const record_view& record) {
-    has_records_ = true;
+    ++sampled_records_;
+    sampled_bytes_ += record.value.value_or(bytes_view()).size();
     for (const header_view& header : record.headers) {
       header_forms_.has_bytes |= header.value && !connect::is_utf8(as_text(*header.value));
     }
     add_key(record);
-    const auto value = value_reader_.read(record);
+    const auto value = value_reader_.read_fields(record);
     if (value) add_value(*value);
     if (value || value.error().code == errc::invalid_record) return {};
     return fail(
@@ -136,29 +182,31 @@ class sampler {
   }
 
   void add_key(const record_view& record) {
-    auto key = key_reader_.read(record);
+    auto key = key_reader_.read_fields(record);
     if (!key && key.error().code != errc::invalid_record && layout_.keys.form == records::form::detect &&
         !key_forms_.has_registry) {
       // Binary keys can look like a schema id, and most queries don't need the key.
-      context_.warn(fmt::format("the keys of '{}' are read as bytes, unless --key-type names their type: {}", topic_,
-                                key.error().message));
+      context_.warn_once(fmt::format("the keys of '{}' are read as bytes, unless --key-type names their type: {}",
+                                     topic_, key.error().message));
       layout_.keys.form = records::form::bytes;
       key_reader_ = records::reader(layout_.keys);
-      key = key_reader_.read(record);
+      key = key_reader_.read_fields(record);
     }
     if (!key) return;
-    key_forms_.add(key->form);
+    key_forms_.add(*key);
     keys_.add(key->content.schema, key->content.value);
   }
 
   void add_value(const records::decoded& value) {
-    value_forms_.add(value.form);
+    value_forms_.add(value);
     if (value.form == records::form::bytes && bytes_reason_.empty()) bytes_reason_ = value.note;
     const auto& [schema, content] = value.content;
     if (!has_fields(content)) return scalars_.add(schema, content);
     has_rows_ = true;
     has_changes_ |= data::is_change_event(content);
     if (schema && !schema_names_.contains(schema.name())) schema_names_.emplace(schema.name());
+    if (has_changes_ || (schema && !schema.is(last_schema_) && records::is_captured_shape(last_schema_ = schema)))
+      rows_.mark_captured();
     const auto change = data::read_row(value.content);
     if (change && has_fields(change->row.value)) rows_.add(change->row.schema, change->row.value);
   }
@@ -177,7 +225,10 @@ class sampler {
   std::set<std::string, std::less<>> schema_names_;
   /// For example, the registry doesn't know the id with which a value begins.
   std::string bytes_reason_;
-  bool has_records_ = false;
+  connect::schema last_schema_;
+  std::int64_t unsampled_offsets_ = 0;
+  std::uint64_t sampled_records_ = 0;
+  std::uint64_t sampled_bytes_ = 0;
   bool has_rows_ = false;
   bool has_changes_ = false;
 };
@@ -207,20 +258,18 @@ void add_record_column(topic_layout& to) {
 
 result<topic_layout> infer_layout(read_context& context, std::span<const offset_range> ranges, records::form key_form,
                                   records::form value_form) {
-  sampler sample(context, ranges.front().partition.topic, key_form, value_form);
-  std::vector<offset_range> filled(ranges.begin(), ranges.end());
-  std::erase_if(filled, [](const offset_range& range) { return range.size() == 0; });
-  std::int64_t total = 0;
-  for (const offset_range& range : filled) total += range.size();
-  if (context.options().samples_all) {
-    context.add_progress(0, total);
-    for (const offset_range& range : filled) MOLDAU_TRY(sample.add_range(range));
-  } else {
-    const std::size_t count = std::min(filled.size(), sample_partitions_max);
-    for (std::size_t i = 0; i < count; ++i) MOLDAU_TRY(sample.add_both_ends(filled[i * filled.size() / count], count));
-  }
-  sample.add_registered_schemas();
-  return std::move(sample).finish();
+  const std::string& topic = ranges.front().partition.topic;
+  const auto& registry = context.options().registry;
+  topic_layout readers{.keys = {.is_key = true, .form = records::form_for_topic(topic, key_form), .registry = registry},
+                       .values = {.form = records::form_for_topic(topic, value_form), .registry = registry}};
+  readers.keys.history = records::make_topic_history(readers.keys, topic);
+  readers.values.history = records::make_topic_history(readers.values, topic);
+  std::optional<sampler> sample(std::in_place, context, topic, std::move(readers));
+  MOLDAU_TRY(sample->add_samples(ranges));
+  MOLDAU_TRY_ASSIGN(std::optional<topic_layout> completed, sample->complete_histories());
+  if (completed) MOLDAU_TRY(sample.emplace(context, topic, *std::move(completed)).add_samples(ranges));
+  sample->add_registered_schemas();
+  return std::move(*sample).finish();
 }
 
 }  // namespace moldau::sql

@@ -24,6 +24,10 @@ struct topic_layout {
   /// Otherwise `_key` or `_value` holds the record's bytes.
   bool decodes_keys = false;
   bool decodes_values = false;
+  /// An estimate for the records outside of the sample; 0 if there are none.
+  std::uint64_t unsampled_bytes = 0;
+  /// Whether records may have fields that no registered schema lists.
+  bool has_inferred_fields = false;
 
   void add(column_source source, column added);
   /// The columns whose source is `field`, which are adjacent.
@@ -34,6 +38,7 @@ struct topic_layout {
 void add_record_column(topic_layout& to);
 
 /// Finds the columns from a sample of the records, and from the registry's schemas. `ranges` has each partition.
+/// To decode into these columns later, keep the `history` of `keys` and `values`, or make it again from its `ids`.
 [[nodiscard]] result<topic_layout> infer_layout(read_context& context, std::span<const offset_range> ranges,
                                                 records::form key_form, records::form value_form);
 

@@ -40,9 +40,17 @@ class topic_batch_reader final : public batch_reader {
         if (!record->value) scan_->context->note_tombstone();
         bytes += record->value.value_or(bytes_view()).size();
         const auto appended = rows_.append(part_->range.partition.partition, *record);
-        if (!appended)
+        if (!appended) {
+          if (rows_.has_misfit()) scan_->context->note_misfit();
           MOLDAU_TRY(scan_->context->skip_record(part_->range.partition, record->offset, appended.error()));
+        }
       }
+    }
+    for (const std::string& name : rows_.backfilled_columns()) {
+      scan_->context->warn_once(
+          fmt::format("{} is null for the rows of '{}' whose last event lacks that column; if it was added with a "
+                      "default, the table has a value there, so take a new snapshot or use coalesce",
+                      quote_name(name), part_->range.partition.topic));
     }
     return rows_.buffers();
   }
@@ -88,7 +96,10 @@ std::shared_ptr<table_scan> make_topic_scan(std::shared_ptr<read_context> contex
                                             std::shared_ptr<const topic_layout> layout, row_options rows,
                                             std::vector<scan_part> parts) {
   std::erase_if(parts, [](const scan_part& part) { return part.range.size() == 0; });
-  for (const scan_part& part : parts) context->add_progress(0, part.range.size());
+  for (const scan_part& part : parts) {
+    context->add_progress(0, part.range.size());
+    context->note_scan(part.range);
+  }
   auto scan = std::make_shared<topic_scan>();
   scan->context = std::move(context);
   scan->layout = std::move(layout);

@@ -12,6 +12,8 @@ if(NOT MOLDAU_SANITIZE)
 endif()
 moldau_test(sql.records KIND cli ${common} connectors ${python} ${record_tests})
 moldau_test(sql.queries KIND cli ${common} ${python} test_queries)
+moldau_test(sql.formats KIND cli ${common} ${python} test_histories test_untidy)
+moldau_test(sql.many_histories KIND cli ${common} ${python} test_histories ENVIRONMENT MOLDAU_SQL_HISTORIES=200 TIMEOUT 1800)
 moldau_test(sql.many_queries KIND cli ${common} ${python} test_queries ENVIRONMENT MOLDAU_SQL_QUERIES=150 TIMEOUT 1800)
 moldau_test(sql.postgres KIND cli ${common} ${python} test_postgres PACKAGES test_databases
             ENVIRONMENT MOLDAU_CONNECTORS=${CMAKE_BINARY_DIR}/lib/connectors)

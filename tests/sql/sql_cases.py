@@ -85,6 +85,15 @@ class SqlTest(unittest.TestCase):
         consumer.close()
         return messages
 
+    def consume(self, topic, condition, *words):
+        return run("consume", topic, "-e", "-f", "%o\\n", "--where", condition, "--schema-registry", self.registry, *words,
+                   bootstrap=self.broker.bootstrap)
+
+    def offsets(self, *words):
+        done = self.consume(*words)
+        self.assertEqual((done.code, done.err), (0, ""))
+        return [int(line) for line in done.lines]
+
     def start(self, *words, **options):
         process = self.enterContext(subprocess.Popen([os.environ["MOLDAU_BIN"], "sql", *words], **{
             "cwd": self.folder, "env": self.environment, "text": True, "stdin": subprocess.PIPE, "stdout": subprocess.PIPE,

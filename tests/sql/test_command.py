@@ -145,12 +145,13 @@ class Command(SqlTest):
         values = ['{"tags": ["a", "b"], "n": 1}'] * 9000
         values[4500:4502] = ['{"tags": [null], "n": 1.5}', '{"n": 1, "rare": true}']
         self.send("long", values)
+        self.assertEqual(self.rows("SELECT sum(n) FROM long"), [(Decimal("9000.5"),)])
+        # A query that writes a file can't start again.
         self.assertRegex(
-            self.refusal("SELECT sum(n) FROM long"),
+            self.refusal("--output", "parquet", "SELECT sum(n) FROM long"),
             "1.5 doesn't fit the column \"n\" of type BIGINT; --sample-all.*\n.*offset 4500 in partition 0 of 'long'",
         )
-        self.assertIn('the field "rare" has no column', self.refusal("FROM long WHERE _offset = 4501"))
-        self.assertIn("--sample-all", self.refusal("SELECT rare FROM long"))
+        self.assertIn('the field "rare" has no column', self.refusal("--output", "parquet", "FROM long WHERE _offset = 4501"))
         self.assertEqual(self.rows("--sample-all", "SELECT sum(n), count(rare) FROM long"), [(Decimal("9000.5"), 1)])
         out, err = self.sql(
             "--skip-bad-records", "--output", "json", "SELECT count(tags[2]) AS tags, sum(n) AS n FROM long"

@@ -59,3 +59,18 @@ class CapturedTable(SqlTest):
             expected = database.run("SET TimeZone = 'UTC'; SELECT to_json(items) FROM items ORDER BY id;")
             out, err = self.sql("--output", "json", "SELECT COLUMNS('^[^_]') FROM latest('shop.public.items') ORDER BY id")
             self.assertEqual((parse_lines(out), err), (parse_lines(expected.replace("+00:00", "Z")), ""))
+        self.check_migrations(database)
+
+    def check_migrations(self, database):
+        """A default says nothing about the rows that are older than their column, and no event does."""
+        database.run(
+            "ALTER TABLE items ADD size int; ALTER TABLE items ALTER size SET DEFAULT 5; "
+            "ALTER TABLE items ADD made timestamptz DEFAULT now(); INSERT INTO items (id, name) VALUES (-9, 'migrated');"
+        )
+        wait_until("the new row is captured",
+                   lambda: any(b"migrated" in (one.value() or b"") for one in self.receive("shop.public.items")), 60)
+        expected = database.run("SELECT to_json(q) FROM (SELECT id, size, id = -9 AS has_time FROM items ORDER BY id) q;")
+        out, err = self.sql("--output", "json",
+                            "SELECT id, size, made IS NOT NULL AS has_time FROM latest('shop.public.items') ORDER BY id")
+        self.assertEqual(parse_lines(out), parse_lines(expected))
+        self.assertIn('"made" is null for the rows', err)

@@ -9,19 +9,9 @@ from confluent_kafka.serialization import MessageField, SerializationContext
 
 import row_formats
 from sql_cases import SqlTest
-from testbed.tool import run
 
 
 class Where(SqlTest):
-    def consume(self, topic, condition, *words):
-        return run("consume", topic, "-e", "-f", "%o\\n", "--where", condition, "--schema-registry", self.registry, *words,
-                   bootstrap=self.broker.bootstrap)
-
-    def offsets(self, *words):
-        done = self.consume(*words)
-        self.assertEqual((done.code, done.err), (0, ""))
-        return [int(line) for line in done.lines]
-
     def test_text_is_compared_with_a_time_as_a_time(self):
         times = ["2020-01-31T05:00:00Z", "2020-01-31T07:00:00+02:00", "2020-01-31 06:30:00", "2020-01-31T06:00:00.5Z",
                  "", None]

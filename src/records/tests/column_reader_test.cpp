@@ -111,5 +111,26 @@ TEST(WriterSchema, ReadsARecursiveSchemaWithoutAShape) {
             R"({"next":{"next":null}})");
 }
 
+TEST(WriterSchema, AStructOrARecursiveFieldLeavesTheTypesOfTheOtherColumns) {
+  writer_schema writer(1, schema::parse_schema({.type = schema::format::protobuf, .text = R"(syntax = "proto3";
+      import "google/protobuf/struct.proto"; message M { int64 n = 1; google.protobuf.Struct more = 2; M next = 3; })"})
+                              .value());
+  std::string bytes;
+  ASSERT_TRUE(writer.parsed().from_json(R"({"n":1,"more":{"a":[2,0.5,null]},"next":{"n":3}})", "", bytes));
+  EXPECT_EQ(data::to_json(writer.read_fields(as_bytes(bytes), nullptr).value().value),
+            R"({"n":1,"more":{"a":[2,0.5,null]},"next":{"n":3,"more":null,"next":null}})");
+  EXPECT_FALSE(writer.read(as_bytes(bytes)).value().schema);
+}
+
+TEST(WriterSchema, GivesConnectorsARecordWithUndeclaredPropertiesWithoutASchema) {
+  writer_schema writer(1, schema::parse_schema({.type = schema::format::json, .text = R"({"type":"object","properties":
+      {"day":{"type":"integer","title":"org.apache.kafka.connect.data.Date","connect.type":"int32"}}})"})
+                              .value());
+  EXPECT_TRUE(writer.read(as_bytes(R"({"day":1,"more":null})")).value().schema);
+  const connect::typed_value got = writer.read(as_bytes(R"({"more":[0.1],"day":1})")).value();
+  EXPECT_FALSE(got.schema);
+  EXPECT_EQ(data::to_json(got.value), R"({"day":"1970-01-02","more":[0.1]})");
+}
+
 }  // namespace
 }  // namespace moldau::records

@@ -5,6 +5,9 @@
 
 /// Mappings to Connect's data for the record reader. Confluent's converters drop the unit of a time that is finer than
 /// milliseconds, or refuse it. These give it one of Debezium's types.
+///
+/// Their shapes may be open: a recursive part, Protobuf's `Struct` and an undeclared property have no schema in them.
+/// Such a part's value is a structure with a shape of its own, or plain JSON. Connectors expect no open shapes.
 namespace moldau::schema {
 
 [[nodiscard]] const avro::type& avro_root_of(const parsed_schema& avro);
@@ -15,7 +18,16 @@ namespace moldau::schema {
 /// The shape of the first message.
 [[nodiscard]] result<connect::schema> exact_protobuf_shape(parsed_schema& protobuf);
 
+struct exact_json {
+  connect::typed_value content;
+  /// Whether the structures of the value have fields that the schema lacks.
+  bool has_undeclared = false;
+};
+/// As `to_connect`, but it keeps undeclared properties.
+[[nodiscard]] result<exact_json> exact_json_value(parsed_schema& json, bytes_view payload);
 /// The shape that `to_connect` gives, which is exact already.
 [[nodiscard]] result<connect::schema> json_schema_shape(parsed_schema& json);
+
+[[nodiscard]] bool is_open_shape(const connect::schema& shape);
 
 }  // namespace moldau::schema

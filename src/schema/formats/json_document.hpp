@@ -115,10 +115,10 @@ struct connect_plan {
 
 /// The plan has no shape if the document doesn't describe one.
 [[nodiscard]] result<connect_plan> make_connect_plan(const document& schema);
-/// `text` is the original of `json`.
+/// `text` is the original of `json`. An undeclared property is an error, unless `has_undeclared` is given and gets set.
 [[nodiscard]] result<connect::value> to_connect(const document& schema, const connect_plan& plan,
                                                 const connect::value& json, std::string_view text,
-                                                const connect_options& options);
+                                                const connect_options& options, bool* has_undeclared = nullptr);
 /// Appends the JSON text. Returns whether it holds the value of a union.
 [[nodiscard]] result<bool> from_connect(const connect::schema& shape, const connect::value& from,
                                         const connect_options& options, std::string& to);

@@ -43,10 +43,14 @@ class json_schema final : public parsed_schema {
   }
 
   result<connect::typed_value> to_connect(bytes_view payload, const connect_options& options) override {
+    return to_value(payload, options, nullptr);
+  }
+  result<connect::typed_value> to_value(bytes_view payload, const connect_options& options, bool* has_undeclared) {
     if (!plan()) return std::unexpected(plan().error());
     MOLDAU_TRY_ASSIGN(const value parsed, data::parse_json(as_text(payload)));
     if (options.validates_json) MOLDAU_TRY(json::validate(*document_, parsed));
-    MOLDAU_TRY_ASSIGN(value converted, json::to_connect(*document_, *plan(), parsed, as_text(payload), options));
+    MOLDAU_TRY_ASSIGN(value converted,
+                      json::to_connect(*document_, *plan(), parsed, as_text(payload), options, has_undeclared));
     return connect::typed_value{.schema = plan()->shape, .value = std::move(converted)};
   }
   result<void> from_connect(const connect::schema& shape, const value& from, const connect_options& options,
@@ -75,6 +79,12 @@ class json_schema final : public parsed_schema {
 };
 
 }  // namespace
+
+result<exact_json> exact_json_value(parsed_schema& json, bytes_view payload) {
+  exact_json out;
+  MOLDAU_TRY_ASSIGN(out.content, dynamic_cast<json_schema&>(json).to_value(payload, {}, &out.has_undeclared));
+  return out;
+}
 
 result<connect::schema> json_schema_shape(parsed_schema& json) {
   const auto& plan = dynamic_cast<json_schema&>(json).plan();

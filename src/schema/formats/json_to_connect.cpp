@@ -2,10 +2,12 @@
 
 #include <algorithm>
 #include <cmath>
+#include <unordered_map>
 #include <utility>
 
 #include "data/base64.hpp"
 #include "data/java_text.hpp"
+#include "data/json.hpp"
 #include "data/json_nesting.hpp"
 #include "moldau/connect/decimal.hpp"
 #include "schema/formats/formats.hpp"
@@ -108,8 +110,8 @@ bool is_natural_branch(const connect::schema& branch, const value& json) {
 
 class json_value_reader {
  public:
-  json_value_reader(const document& of, bool replaces_null, text_budget& defaults)
-      : document_(of), replaces_null_(replaces_null), defaults_(defaults) {}
+  json_value_reader(const document& of, bool replaces_null, text_budget& defaults, bool* has_undeclared)
+      : document_(of), replaces_null_(replaces_null), defaults_(defaults), has_undeclared_(has_undeclared) {}
 
   result<value> read(const connect_plan& plan, const json_part& from) const {
     const connect::schema& shape = plan.shape;
@@ -215,6 +217,11 @@ class json_value_reader {
   /// Of the branches that can hold the value, those count whose schema accepts it, and then the natural ones. The
   /// record is refused if those that remain would give different values.
   result<value> read_union(const connect_plan& plan, const json_part& from) const {
+    if (has_undeclared_ != nullptr) {
+      // A branch that declares all properties comes first.
+      if (auto got = json_value_reader(document_, replaces_null_, defaults_, nullptr).read_union(plan, from))
+        return got;
+    }
     std::vector<fitting_branch> fitting;
     for (std::size_t i = 0; i < plan.children.size(); ++i) {
       const connect_plan& branch = plan.children[i];
@@ -251,37 +258,57 @@ class json_value_reader {
     if (json.kind() != value_kind::map) return wrong_json_type();
     MOLDAU_TRY_ASSIGN(const json_parts parts, json_parts::of(from, plan.needs_text));
     const connect::schema& shape = plan.shape;
+    std::vector<json_part> given(shape.field_count());
+    std::vector<std::size_t> undeclared;
+    std::unordered_map<std::string_view, std::size_t> positions;
+    for (std::size_t i = 0; i < json.map_size(); ++i) {
+      const std::string_view name = json.map_key(i).text();
+      const bool is_in_place = i < given.size() && shape.field_name(i) == name;
+      for (std::size_t k = 0, count = is_in_place || !positions.empty() ? 0 : given.size(); k < count; ++k)
+        positions.emplace(shape.field_name(k), k);
+      if (is_in_place || positions.contains(name)) {
+        given[is_in_place ? i : positions[name]] = parts.at(i);
+      } else if (!json.map_value(i).is_null()) {
+        undeclared.push_back(i);
+      }
+    }
     std::vector<value> fields;
-    std::size_t used = 0;
     for (std::size_t i = 0; i < shape.field_count(); ++i) {
-      const json_part given = parts.find(shape.field_name(i), i);
-      used += given.json != nullptr ? 1 : 0;
-      auto got = read(plan.children[i], given);
+      auto got = read(plan.children[i], given[i]);
       if (!got) return in_field(shape.field_name(i), got.error());
       fields.push_back(*std::move(got));
     }
-    for (std::size_t i = 0; used < json.map_size() && i < json.map_size(); ++i) {
-      if (shape.index_of(json.map_key(i).text()) || json.map_value(i).is_null()) continue;
-      return invalid_data(
-          fmt::format("the schema has no property \"{:.200}\", so it would be lost", json.map_key(i).text()));
+    if (undeclared.empty()) return value::structure(shape, fields);
+    if (has_undeclared_ == nullptr) {
+      return invalid_data(fmt::format("the schema has no property \"{:.200}\", so it would be lost",
+                                      json.map_key(undeclared.front()).text()));
     }
-    return value::structure(shape, fields);
+    *has_undeclared_ = true;
+    connect::schema_parts wider = shape.parts();
+    for (const std::size_t i : undeclared) {
+      wider.fields.emplace_back(json.map_key(i).text(), connect::schema());
+      // Fractions become decimals, as in JSON without a schema.
+      MOLDAU_TRY_ASSIGN(fields.emplace_back(),
+                        data::parse_json(data::to_json(json.map_value(i)), data::json_fractions::decimal));
+    }
+    return value::structure(connect::schema(wider), fields);
   }
 
   const document& document_;
   bool replaces_null_;
   text_budget& defaults_;
+  bool* has_undeclared_;
 };
 
 }  // namespace
 
 result<value> to_connect(const document& schema, const connect_plan& plan, const value& json, std::string_view text,
-                         const connect_options& options) {
+                         const connect_options& options, bool* has_undeclared) {
   if (!plan.shape) return json;
   constexpr std::size_t default_bytes_per_byte = 16;
   text_budget defaults(default_bytes_per_byte * text.size());
-  auto out =
-      json_value_reader(schema, options.replaces_null, defaults).read(plan, {&json, connect::detail::trim(text)});
+  auto out = json_value_reader(schema, options.replaces_null, defaults, has_undeclared)
+                 .read(plan, {&json, connect::detail::trim(text)});
   // A union passes over a branch that fails.
   MOLDAU_TRY(defaults.check_data());
   return out;

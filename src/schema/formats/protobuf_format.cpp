@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <climits>
 #include <map>
+#include <set>
 #include <utility>
 
 #include "data/base64.hpp"
@@ -13,6 +14,7 @@
 #include "schema/formats/exact_values.hpp"
 #include "schema/formats/examples.hpp"
 #include "schema/formats/formats.hpp"
+#include "schema/formats/protobuf_description.hpp"
 #include "schema/formats/protobuf_file.hpp"
 #include "schema/formats/protobuf_limits.hpp"
 #include "schema/limits.hpp"
@@ -103,10 +105,11 @@ class protobuf_schema final : public parsed_schema {
   result<connect::typed_value> to_value(bytes_view payload, const connect_options& options, bool is_exact) {
     const bytes_view record = payload;
     MOLDAU_TRY_ASSIGN(const pb::Descriptor* const its_type, take_message_type(payload));
-    MOLDAU_TRY_ASSIGN(const auto message, decode(*its_type, payload));
-    MOLDAU_TRY(check_writers_count(*message, record));
     const auto& plan = plan_of(*its_type, options, is_exact);
     if (!plan) return std::unexpected(plan.error());
+    if (open_types_.contains(its_type)) MOLDAU_TRY(protobuf::check_parsed_size(*its_type, as_text(payload)));
+    MOLDAU_TRY_ASSIGN(const auto message, decode(*its_type, payload));
+    MOLDAU_TRY(check_writers_count(*message, record));
     MOLDAU_TRY_ASSIGN(connect::value converted, protobuf::to_connect(*plan, *message, options));
     return connect::typed_value{.schema = plan->shape, .value = std::move(converted)};
   }
@@ -116,6 +119,13 @@ class protobuf_schema final : public parsed_schema {
     const auto& plan = plan_of(*first, {}, true);
     if (!plan) return std::unexpected(plan.error());
     return plan->shape;
+  }
+
+  std::shared_ptr<const type_description> describe(std::string_view message) {
+    const auto type = find_message(std::string(message));
+    if (!type || (!message.empty() && (*type)->full_name() != message)) return nullptr;
+    const auto& plan = plan_of(**type, {}, true);
+    return plan ? protobuf::describe_message(*plan, *factory_.GetPrototype(*type)) : nullptr;
   }
 
   result<void> from_connect(const connect::schema& shape, const connect::value& from, const connect_options& options,
@@ -134,7 +144,9 @@ class protobuf_schema final : public parsed_schema {
   const result<protobuf::connect_plan>& plan_of(const pb::Descriptor& type, const connect_options& options,
                                                 bool is_exact) {
     const auto [found, is_new] = plans_.try_emplace({&type, is_exact});
-    if (is_new) found->second = protobuf::make_connect_plan(type, options, is_exact);
+    if (!is_new) return found->second;
+    found->second = protobuf::make_connect_plan(type, options, is_exact);
+    if (found->second && is_open_shape(found->second->shape)) open_types_.insert(&type);
     return found->second;
   }
 
@@ -218,6 +230,7 @@ class protobuf_schema final : public parsed_schema {
   pb::DynamicMessageFactory factory_;
   protobuf::long_texts long_texts_;
   std::map<std::pair<const pb::Descriptor*, bool>, result<protobuf::connect_plan>> plans_;
+  std::set<const pb::Descriptor*> open_types_;
 };
 
 }  // namespace
@@ -228,6 +241,10 @@ result<connect::typed_value> exact_protobuf_value(parsed_schema& protobuf, bytes
 
 result<connect::schema> exact_protobuf_shape(parsed_schema& protobuf) {
   return dynamic_cast<protobuf_schema&>(protobuf).exact_shape();
+}
+
+std::shared_ptr<const type_description> describe_protobuf(parsed_schema& protobuf, std::string_view message) {
+  return dynamic_cast<protobuf_schema&>(protobuf).describe(message);
 }
 
 const protobuf_source& source_of(const parsed_schema& protobuf) {

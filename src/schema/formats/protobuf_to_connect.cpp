@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <chrono>
 #include <map>
+#include <set>
 #include <utility>
 
 #include "data/json.hpp"
@@ -10,6 +11,7 @@
 #include "moldau/connect/decimal.hpp"
 #include "moldau/connect/utf8.hpp"
 #include "schema/formats/formats.hpp"
+#include "schema/formats/protobuf_description.hpp"
 #include "schema/formats/protobuf_file.hpp"
 #include "schema/formats/text_budget.hpp"
 #include "schema/limits.hpp"
@@ -124,6 +126,7 @@ class message_planner {
     schema_parts out{.type = schema_type::structure};
     if (!type.name().starts_with(default_message_name)) out.name = type.name();
     apply_meta(type.options().unknown_fields(), out);
+    open_messages_.insert(&type);
     for (int i = 0; i < type.field_count(); ++i) {
       const pb::FieldDescriptor& field = *type.field(i);
       const pb::OneofDescriptor* const group = field.real_containing_oneof();
@@ -132,6 +135,7 @@ class message_planner {
       out.fields.emplace_back(group != nullptr ? oneof_field_name(*group) : without_aliases(field.name()),
                               to.children.back().shape);
     }
+    open_messages_.erase(&type);
     return out;
   }
 
@@ -182,8 +186,9 @@ class message_planner {
     if (is_exact_ && field.cpp_type() == pb::FieldDescriptor::CPPTYPE_UINT64) {
       parts = connect::schema::decimal(0).parameter(precision_parameter, "20").parts();
     }
-    if (field.message_type() != nullptr) {
-      MOLDAU_TRY_ASSIGN(parts, plan_message(*field.message_type(), out));
+    if (const pb::Descriptor* const type = field.message_type()) {
+      if (is_exact_ && (open_messages_.contains(type) || is_json_message(*type))) return out;
+      MOLDAU_TRY_ASSIGN(parts, plan_message(*type, out));
     }
     parts.is_optional = true;
     apply_meta((map != nullptr ? *map : field).options().unknown_fields(), parts);
@@ -195,6 +200,7 @@ class message_planner {
 
   const connect_options& options_;
   bool is_exact_;
+  std::set<const pb::Descriptor*> open_messages_;
   text_budget texts_;
   walk_budget budget_{connect_types_max};
 };
@@ -204,11 +210,30 @@ class message_reader {
   explicit message_reader(const connect_options& options) : options_(options) {}
 
   result<value> read_message(const connect_plan& plan, const pb::Message& from) const {
+    if (!plan.shape) return read_open_part(from);
     if (plan.shape.type() != schema_type::structure) {
       if (plan.children.empty()) return read_logical(plan, from);
       MOLDAU_TRY_ASSIGN(const value inner, read_single(plan.children[0], from, -1));
       return inner.kind() == value_kind::int32 ? integer_as(kind_of_values(plan.shape), inner.integer()) : inner;
     }
+    if (plan.oneof != nullptr) return read_fields(plan, from);
+    message_reader inside(options_);
+    inside.type_ = from.GetDescriptor();
+    inside.plan_ = &plan;
+    inside.outer_ = this;
+    return inside.read_fields(plan, from);
+  }
+
+ private:
+  /// A recursive use of a message has the plan of the enclosing one.
+  result<value> read_open_part(const pb::Message& from) const {
+    for (const message_reader* each = this; each != nullptr; each = each->outer_) {
+      if (each->type_ == from.GetDescriptor()) return read_message(*each->plan_, from);
+    }
+    return read_json_message(from);
+  }
+
+  result<value> read_fields(const connect_plan& plan, const pb::Message& from) const {
     std::vector<value> fields;
     fields.reserve(plan.children.size());
     for (const connect_plan& each : plan.children) {
@@ -219,7 +244,6 @@ class message_reader {
     return value::structure(plan.shape, fields);
   }
 
- private:
   result<value> read_member(const connect_plan& plan, const pb::Message& from) const {
     const pb::Reflection& access = *from.GetReflection();
     if (plan.oneof != nullptr) return access.HasOneof(from, plan.oneof) ? read_message(plan, from) : value();
@@ -339,9 +363,19 @@ class message_reader {
   }
 
   const connect_options& options_;
+  /// The message whose fields it reads, and the reader of the message around that.
+  const pb::Descriptor* type_ = nullptr;
+  const connect_plan* plan_ = nullptr;
+  const message_reader* outer_ = nullptr;
 };
 
 }  // namespace
+
+bool is_generated_message(const pb::Descriptor& type) {
+  return type.name().starts_with(default_message_name) ||
+         std::ranges::any_of(read_meta(type.options().unknown_fields()),
+                             [](const auto& param) { return param.first == "connect.name"; });
+}
 
 value_kind logical_kind(const pb::Descriptor& type) {
   using enum pb::FieldDescriptor::Type;
@@ -365,6 +399,7 @@ std::string oneof_field_name(const pb::OneofDescriptor& group) {
 }
 
 result<connect_plan> make_connect_plan(const pb::Descriptor& type, const connect_options& options, bool is_exact) {
+  if (is_json_message(type)) return too_complex_for_connect();
   connect_plan out;
   MOLDAU_TRY_ASSIGN(const schema_parts parts, message_planner(options, is_exact).plan_message(type, out));
   MOLDAU_TRY_ASSIGN(out.shape, checked_shape(parts));

@@ -3,6 +3,7 @@
 #include <optional>
 
 #include "sql/engine.hpp"
+#include "sql/engine/casts.hpp"
 #include "sql/engine/file_calls.hpp"
 #include "sql/engine/prepared.hpp"
 #include "sql/engine/statements.hpp"
@@ -49,6 +50,7 @@ class database final : public engine {
     context_.is_locked = options.lock.has_value();
     context_.instance = instance_;
     context_.file_connection = file_connection_;
+    register_casts(connection_);
     if (options.tables != nullptr) register_table_functions(connection_, context_);
   }
 
@@ -102,6 +104,7 @@ class database final : public engine {
     const auto failure = std::exchange(context_.failure, std::nullopt);
     if (!done && failure) done = std::unexpected(*failure);
     if (!done) context_.pipes.restore_names(done.error().message);
+    if (context_.pipes.has_copies() && context_.tables != nullptr) context_.tables->note_pipe();
     context_.pipes.finish_statement();
     return done;
   }

@@ -5,7 +5,6 @@
 #include "data/base64.hpp"
 #include "data/documents.hpp"
 #include "data/json.hpp"
-#include "data/json_detection.hpp"
 #include "data/logical_types.hpp"
 #include "moldau/connect/connector.hpp"
 #include "streams/topology/id_prefix_serde.hpp"
@@ -89,16 +88,17 @@ result<connect::typed_value> row_decoder::read_content(bytes_view from) {
       return bad_data("the data is binary, and seems to begin with a schema id. Set the rows' option registry");
     }
     MOLDAU_TRY_ASSIGN(const std::string json, how_.registry(from));
-    MOLDAU_TRY_ASSIGN(value parsed, json_.parse(json));
+    MOLDAU_TRY_ASSIGN(value parsed, detector_.read_json(json));
     return connect::typed_value{.value = std::move(parsed)};
   }
-  const std::string_view text = as_text(from);
-  if (how_.part == row_part::json_key || data::first_json_character(text) == '{') {
-    MOLDAU_TRY_ASSIGN(data::detected_json found, data::detect_json(text, json_, envelopes_));
-    if (found.content) return *std::move(found.content);
-    if (how_.part != row_part::text_key) return bad_data(std::move(found.syntax_error));
-  }
-  return connect::typed_value{.value = text};
+  const bool is_json_key = how_.part == row_part::json_key;
+  MOLDAU_TRY_ASSIGN(records::decoded got, is_json_key ? detector_.detect_json(as_text(from)) : detector_.detect(from));
+  if (!got.note.empty() && how_.part != row_part::text_key) return bad_data(std::move(got.note));
+  // Arrays and binary keys have no columns, so a text key keeps their bytes.
+  const bool is_array = got.form == records::form::json && got.content.value.kind() == value_kind::array;
+  if (got.form == records::form::bytes || (is_array && !is_json_key))
+    return connect::typed_value{.value = as_text(from)};
+  return std::move(got.content);
 }
 
 result<value> row_decoder::read_row(bytes_view from) {

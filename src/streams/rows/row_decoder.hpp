@@ -7,8 +7,7 @@
 #include <string_view>
 #include <utility>
 
-#include "data/envelope.hpp"
-#include "data/quick_json_reader.hpp"
+#include "records/detector.hpp"
 
 namespace moldau::streams {
 
@@ -31,8 +30,6 @@ struct row_decoding {
 
 /// Rewrites the keys or the values of a connector's topic without their schemas and change events. For one thread at a
 /// time.
-///
-/// `records::reader` detects the same forms, but it links Protobuf's archive, which a shared library can't.
 class row_decoder {
  public:
   explicit row_decoder(row_decoding how) : how_(std::move(how)) {}
@@ -47,8 +44,7 @@ class row_decoder {
   [[nodiscard]] result<connect::value> read_key(bytes_view from);
 
   row_decoding how_;
-  data::quick_json_reader json_{{.fractions = data::json_fractions::decimal}};
-  data::envelope_reader envelopes_{{.numbers = {.fractions = data::json_fractions::decimal}}};
+  records::detector detector_{data::json_fractions::decimal};
   std::string text_;
 };
 

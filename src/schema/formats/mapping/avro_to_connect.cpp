@@ -1,5 +1,6 @@
 #include <algorithm>
 #include <map>
+#include <set>
 #include <tuple>
 #include <utility>
 
@@ -41,6 +42,20 @@ class connect_decoder {
   }
 
  private:
+  /// A record that is being read, and those around it.
+  struct open_record {
+    const connect_plan* plan;
+    const open_record* outer;
+  };
+
+  /// A recursive use of a record has the plan of the enclosing one.
+  result<value> read_recursive(const type& record) {
+    for (const open_record* each = open_; each != nullptr; each = each->outer) {
+      if (each->plan->avro == &record) return read_record(*each->plan);
+    }
+    return invalid_data("a default refers to the record that it is part of");
+  }
+
   result<value> read_union(const connect_plan& plan) {
     MOLDAU_TRY_ASSIGN(const std::size_t index, in_.read_index(plan.children.size()));
     if (plan.avro->branches[index]->kind == kind::null) {
@@ -56,6 +71,15 @@ class connect_decoder {
   }
 
   result<value> read_record(const connect_plan& plan) {
+    if (!plan.shape) return read_recursive(*plan.avro);
+    const open_record here{&plan, open_};
+    open_ = &here;
+    auto out = read_fields(plan);
+    open_ = here.outer;
+    return out;
+  }
+
+  result<value> read_fields(const connect_plan& plan) {
     std::vector<value> fields;
     fields.reserve(plan.children.size());
     for (const connect_plan& each : plan.children) {
@@ -88,6 +112,7 @@ class connect_decoder {
 
   input& in_;
   bool replaces_null_;
+  const open_record* open_ = nullptr;
 };
 
 bool is_map_entry(const type& of) {
@@ -181,10 +206,12 @@ class connect_planner {
     if (budget_.is_exhausted()) return too_complex_for_connect();
     if (of.kind == kind::union_of && of.is_simple_union()) return plan_optional(of, field_default);
     connect_plan out{.avro = &of};
+    if (is_exact_ && of.kind == kind::record && !open_records_.insert(&of).second) return out;
     schema_parts parts{.type = scalar_type(of), .is_optional = is_optional || of.kind == kind::null};
     describe_type(of, parts);
     if (is_exact_) describe_exact_time(of, parts);
     MOLDAU_TRY(of.kind == kind::union_of ? add_branches(out, parts) : add_members(out, parts));
+    open_records_.erase(&of);
     MOLDAU_TRY_ASSIGN(out.shape, checked_shape(parts));
     out.kind = kind_of_values(out.shape);
     if (out.kind == value_kind::decimal) out.scale = of.scale.value_or(out.shape.scale());
@@ -258,6 +285,7 @@ class connect_planner {
 
   const connect_options& options_;
   bool is_exact_;
+  std::set<const type*> open_records_;
   /// Equal uses of a type share one schema. Defaults hold their schemas, so comparing copies takes exponential time.
   std::map<std::tuple<const type*, bool, const value*>, connect::schema> shapes_;
   walk_budget budget_{connect_types_max};
@@ -302,6 +330,8 @@ value from_anything(const value& record) {
 namespace moldau::schema {
 
 result<avro::connect_plan> make_exact_avro_plan(const avro::type& root) {
+  // This record stands for data without a schema.
+  if (root.name == avro::anything_name) return too_complex_for_connect();
   return avro::connect_planner({}, true).plan(root, false);
 }
 

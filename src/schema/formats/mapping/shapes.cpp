@@ -6,6 +6,7 @@
 #include "data/java_text.hpp"
 #include "moldau/connect/decimal.hpp"
 #include "schema/definitions.hpp"
+#include "schema/formats/exact_values.hpp"
 #include "schema/formats/formats.hpp"
 #include "schema/limits.hpp"
 
@@ -56,6 +57,15 @@ result<value> rescaled(const value& decimal, std::int32_t scale) {
     if (auto exact = connect::parse_decimal(data::java_decimal(decimal), scale)) return exact;
   }
   return invalid_data(fmt::format("a decimal doesn't fit the scale {}", scale));
+}
+
+bool is_open_shape(const connect::schema& shape) {
+  if (!shape) return true;
+  if (shape.type() == schema_type::array || shape.type() == schema_type::map) return is_open_shape(shape.items());
+  for (std::size_t i = 0; i < shape.field_count(); ++i) {
+    if (is_open_shape(shape.field_type(i))) return true;
+  }
+  return false;
 }
 
 value parameters_json(const connect::schema& shape) {
