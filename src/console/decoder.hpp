@@ -3,7 +3,6 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
-#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -11,13 +10,13 @@
 #include <vector>
 
 #include "console/json.hpp"
+#include "console/text_search.hpp"
 #include "moldau/core/record.hpp"
 #include "moldau/schema/registry_client.hpp"
 
 namespace moldau::records {
 class reader;
-class schema_resolver;
-struct registered_data;
+struct named_schema;
 }  // namespace moldau::records
 
 namespace moldau::console {
@@ -76,6 +75,7 @@ class record_decoder {
     bool checks_encoding = false;
     /// A further filter; may be empty.
     std::function<bool(const record_view&)> accepts = {};
+    std::string topic = {};
   };
   record_decoder(settings chosen, const std::optional<schema::registry_client>& registry);
   ~record_decoder();
@@ -86,23 +86,19 @@ class record_decoder {
   [[nodiscard]] const std::string& warning() const { return warning_; }
 
  private:
-  /// Sets `matches` if the whole field contains the filter.
-  [[nodiscard]] std::optional<shown_field> decode_field(std::optional<bytes_view> bytes, std::string_view format,
-                                                        bool may_have_schema, bool& matches);
-  /// Sets `format`, `schema_id` and `text` of `out`, or `error`. Returns whether it has decoded the bytes.
-  bool decode_with_schema(bytes_view bytes, shown_field& out);
-  /// These set the row of `out`, and `matches` if it contains the filter.
-  void decode_by_header(bytes_view bytes, const header_view& id_header, shown_field& out, bool& matches);
-  void decode_json_row(bytes_view bytes, shown_field& out, bool& matches);
-  /// Searches the row, and then cuts it off.
-  void finish_row(shown_field& out, bool& matches) const;
-  [[nodiscard]] result<records::registered_data> resolve(bytes_view bytes, const header_view* id_header);
+  /// These two set `matches` if the whole field, or its row, contains the filter.
+  [[nodiscard]] std::optional<shown_field> decode_part(const record_view& record, bool is_key, bool& matches);
+  /// `decoded` is the text of a schema or a number; without it, the bytes are shown as text or as hex.
+  void set_text(bytes_view bytes, std::string_view format, const std::optional<std::string>& decoded, shown_field& out,
+                bool& matches) const;
+  /// Returns the format's own JSON, and sets the other facts of `out`. Otherwise sets its error.
+  [[nodiscard]] std::optional<std::string> decode_with_schema(const records::named_schema& named, shown_field& out);
 
   settings settings_;
-  std::unique_ptr<records::schema_resolver> schemas_;
-  std::unique_ptr<records::reader> json_reader_;
-  /// Why a schema id can't be used, by the bytes that name it.
-  std::map<std::string, error, std::less<>> failed_ids_;
+  text_search search_;
+  bool has_registry_;
+  std::unique_ptr<records::reader> keys_;
+  std::unique_ptr<records::reader> values_;
   std::string warning_;
 };
 

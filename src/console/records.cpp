@@ -13,6 +13,7 @@
 #include "console/scan.hpp"
 #include "console/secrets.hpp"
 #include "moldau/connect/config.hpp"
+#include "wire/decompression_limit.hpp"
 
 namespace moldau::console {
 namespace {
@@ -254,10 +255,25 @@ result<record_decoder::settings> read_formats(const parameters& given) {
   MOLDAU_TRY_ASSIGN(const std::string format, given.choice("format", {"auto", "text", "hex"}));
   std::vector<std::string> choices = {"auto", "text", "hex", "schema"};
   choices.insert(choices.end(), number_formats.begin(), number_formats.end());
-  record_decoder::settings out{.header_format = format};
+  record_decoder::settings out{.header_format = format, .topic = given.text_or("topic", "")};
   MOLDAU_TRY_ASSIGN(out.key_format, given.has("key_format") ? given.choice("key_format", choices) : format);
   MOLDAU_TRY_ASSIGN(out.value_format, given.has("value_format") ? given.choice("value_format", choices) : format);
   return out;
+}
+
+result<void> check_exported_whole(const scan_result& page) {
+  const auto is_cut = [](const std::optional<shown_field>& field) { return field && field->is_truncated; };
+  for (const shown_record& record : page.records) {
+    if (!is_cut(record.key) && !is_cut(record.value) &&
+        std::ranges::none_of(record.headers, [&](const auto& header) { return is_cut(header.second); })) {
+      continue;
+    }
+    return fail(errc::message_too_large,
+                fmt::format("The record at offset {} in partition {} is too large for the console's memory limit. "
+                            "Export it with 'moldau consume --json'.",
+                            record.offset, record.partition.value()));
+  }
+  return {};
 }
 
 json page_json(const scan_result& page, const record_cursor& start, const topic_selection& selection) {
@@ -308,7 +324,8 @@ result<json> record_browser::list(const parameters& given) const {
   shown.filter = filter;
   scan_limits limits{.matches = static_cast<std::size_t>(limit)};
   if (is_whole == "true") {
-    shown.text_bytes_max = shown.headers_max = SIZE_MAX;
+    shown.text_bytes_max = wire::decompressed_bytes_max / 4;
+    shown.headers_max = SIZE_MAX;
     shown.is_for_export = true;
     (start.is_forwards ? limits.kept_bytes : limits.bytes) = export_page_bytes;
   }
@@ -324,6 +341,7 @@ result<json> record_browser::list(const parameters& given) const {
   limits.is_late = [&] { return now_ms_() >= deadline_ms; };
   const auto scan = start.is_forwards ? &scan_forwards : &scan_backwards;
   MOLDAU_TRY_ASSIGN(const scan_result page, scan(selection.readable, read, decoder, limits));
+  if (is_whole == "true") MOLDAU_TRY(check_exported_whole(page));
   if (!decoder.warning().empty()) selection.warnings.push_back(decoder.warning());
   if (where) where->add_warnings(selection.warnings);
   // A tail that gets records isn't stuck, and a busy topic always has an open transaction.

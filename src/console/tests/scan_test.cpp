@@ -1,5 +1,6 @@
 #include "console/scan.hpp"
 
+#include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include <random>
@@ -124,6 +125,36 @@ TEST(Decoder, NeverAltersBytesOrCutsACharacter) {
   EXPECT_EQ(shown("1234567\xc3\xa9"), "text 1234567...");
   EXPECT_EQ(shown("a\xff"), "hex 61ff");
   EXPECT_EQ(shown(std::string_view("\0\0\0\0\1", 5)), "hex 00000000...");
+}
+
+TEST(RecordDecoder, FindsTextAsThePagesShowIt) {
+  const auto finds = [](std::string filter, std::string_view value) {
+    record_decoder decoder({.filter = std::move(filter)}, std::nullopt);
+    return decoder.decode(partition_id(0), {.value = as_bytes(value)}).has_value();
+  };
+  const std::string_view order = R"({"status":"failed", "tags":[1,2],"note":"M\u00fcller said \"no\", C:\\tmp"})";
+  for (const char* const filter : {R"("status": "failed")", R"(  "status": "FAILED",)", R"(tus": "fail)",
+                                   R"("tags": [)", R"("note": "Müller said)", R"(said "no", C:\tmp)", R"(M\u00fc)"}) {
+    EXPECT_TRUE(finds(filter, order)) << filter;
+  }
+  for (const char* const filter : {R"("status": "paid")", "fail ed", " ailed", "Müllersaid"})
+    EXPECT_FALSE(finds(filter, order)) << filter;
+  EXPECT_FALSE(finds("a: b", "a:b"));
+  EXPECT_FALSE(finds("x", R"({"a":"\)"));
+  // A long value is searched in parts of 64 KiB.
+  EXPECT_TRUE(finds("needle", std::string((64 << 10) - 3, 'x') + "needle"));
+  EXPECT_TRUE(finds("0ffee", std::string((64 << 10) - 1, '\0') + "\xff\xee"));
+}
+
+TEST(RecordDecoder, ShowsAndSearchesCommittedOffsets) {
+  using namespace std::string_view_literals;
+  record_decoder decoder({.filter = R"("committed_offset": 42)", .topic = "__consumer_offsets"}, std::nullopt);
+  const auto shown =
+      decoder.decode(partition_id(0), {.key = as_bytes("\0\1\0\1g\0\1t\0\0\0\2"sv),
+                                       .value = as_bytes("\0\3\0\0\0\0\0\0\0*\0\0\0\7\0\0\0\0\0\0\0\0\3\xe8"sv)});
+  ASSERT_TRUE(shown);
+  EXPECT_EQ(shown->key->row, R"({"type":"offset_commit","group_id":"g","topic":"t","partition":2})");
+  EXPECT_THAT(shown->value->row.value_or(""), ::testing::HasSubstr(R"("commit_timestamp":"1970-01-01T00:00:01Z")"));
 }
 
 }  // namespace

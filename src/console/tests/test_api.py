@@ -425,7 +425,8 @@ class OneNode(unittest.TestCase):
         self.tool("topic", "create", "rows", "-p", 1)
         self.tool("produce", "rows", stdin=envelope + "\n" + json.dumps({"name": "Müller"}))
         self.assertEqual([(one["text"], one["row"]["text"]) for one in found("1970-01-02")], [(envelope, "1970-01-02")])
-        self.assertEqual([one["text"] for one in found("Müller")], [json.dumps({"name": "Müller"})])
+        for text in ("Müller", '  "name": "Müller"', '"name":"M\\u00fcller"'):
+            self.assertEqual([one["text"] for one in found(text)], [json.dumps({"name": "Müller"})])
 
         (self.folder / "day.avsc").write_text('{"type": "int", "logicalType": "date"}')
         self.tool("produce", "rows", "--schema-registry", self.registry, "--value-schema",
