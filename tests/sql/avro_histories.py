@@ -71,7 +71,8 @@ class AvroHistory:
         record = self.random.choice([self.root, *self.records_in(self.root)])
         kept = [one for one in record.fields if not one.is_removed]
         one = self.random.choice(kept)
-        match self.random.choice(["add", "add", "rename", "rename", *["remove"] * 6 * may_remove, "promote", "union", "default", "retitle"]):
+        removals = ["remove"] * 6 * may_remove
+        match self.random.choice(["add", "add", "rename", "rename", *removals, "promote", "union", "default", "retitle"]):
             case "add":
                 record.fields.insert(self.random.randrange(len(record.fields)), self.new_field(2))
             case "rename":

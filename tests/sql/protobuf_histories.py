@@ -55,7 +55,8 @@ class ProtobufHistory:
 
     def add_field(self, message, depth, may_recur=False):
         """All versions have a recursive field, so the nested messages have had the same names as the outer one."""
-        of = self.random.choice([*SCALARS, *WELL_KNOWN, "enum", "enum", *["self"] * may_recur, *(["message"] * 3 * (depth < 3))])
+        messages = ["self"] * may_recur + ["message"] * 3 * (depth < 3)
+        of = self.random.choice([*SCALARS, *WELL_KNOWN, "enum", "enum", *messages])
         if of == "enum":
             self.enums.append(of := Enum(next(self.names).title(), [next(self.names).upper() for _ in range(3)]))
         elif of in ("self", "message"):
@@ -74,7 +75,8 @@ class ProtobufHistory:
         message = self.random.choice([self.root, *self.messages_in(self.root)])
         kept = [one for one in message.fields if one.removed_in is None]
         one = self.random.choice(kept)
-        match self.random.choice(["add", "add", "rename", "rename", *["remove"] * 6 * may_remove, "retype", "retype", "oneof"]):
+        removals = ["remove"] * 6 * may_remove
+        match self.random.choice(["add", "add", "rename", "rename", *removals, "retype", "retype", "oneof"]):
             case "add":
                 self.add_field(message, 2)
             case "rename" if one.label != "oneof":
@@ -167,7 +169,8 @@ class ProtobufHistory:
         for one in of.fields:
             name = one.names[-1]
             declared = value.DESCRIPTOR.fields_by_name[name]
-            if (one.removed_in is not None and version >= one.removed_in) or (declared.has_presence and not value.HasField(name)):
+            was_removed = one.removed_in is not None and version >= one.removed_in
+            if was_removed or (declared.has_presence and not value.HasField(name)):
                 content = None
             elif one.label == "repeated":
                 content = [self.columns(one.type, item, version) for item in getattr(value, name)]

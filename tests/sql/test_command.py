@@ -151,7 +151,8 @@ class Command(SqlTest):
             self.refusal("--output", "parquet", "SELECT sum(n) FROM long"),
             "1.5 doesn't fit the column \"n\" of type BIGINT; --sample-all.*\n.*offset 4500 in partition 0 of 'long'",
         )
-        self.assertIn('the field "rare" has no column', self.refusal("--output", "parquet", "FROM long WHERE _offset = 4501"))
+        self.assertIn('the field "rare" has no column',
+                      self.refusal("--output", "parquet", "FROM long WHERE _offset = 4501"))
         self.assertEqual(self.rows("--sample-all", "SELECT sum(n), count(rare) FROM long"), [(Decimal("9000.5"), 1)])
         out, err = self.sql(
             "--skip-bad-records", "--output", "json", "SELECT count(tags[2]) AS tags, sum(n) AS n FROM long"

@@ -126,7 +126,8 @@ class Histories(SqlTest):
                                  {"name": "source", "type": source}, {"name": "op", "type": "string"}))
 
         old, new = event(), event({"name": "size", "type": "long", "default": 5})
-        self.send("table", [{"key": "1", "value": old + b"\2\x0amysql\2c"}, {"key": "2", "value": new + b"\4\6\x0amysql\2c"}])
+        self.send("table", [{"key": "1", "value": old + b"\2\x0amysql\2c"},
+                            {"key": "2", "value": new + b"\4\6\x0amysql\2c"}])
         self.assertEqual(self.rows('SELECT id, size FROM "table"'), [(1, None), (2, 3)])
         self.assertEqual(self.rows("SELECT id FROM latest('table')"), [(1,), (2,)])
         self.assertIn('"size" is null for the rows', self.sql("SELECT size FROM latest('table')")[1])
@@ -143,7 +144,7 @@ class Histories(SqlTest):
             "t::DATE": "2026-02-01", "t::TIMESTAMP": "2026-02-01T00:59:59.999999", "hour(t)": 0,
             "t > '2026-02-01 00:30'": True, "t > TIMESTAMP '2026-02-01 00:30'": True, "t >= DATE '2026-02-01'": True,
             "t < TIMESTAMPTZ '2026-02-01 00:00Z'": True, "t - INTERVAL 1 HOUR < now()": True,
-            "epoch_ns(t) % 1000": 999, "t > '2026-01-31 23:59:59.999999998Z'": True}
+            "t::TIME": "00:59:59.999999", "epoch_ns(t) % 1000": 999, "t > '2026-01-31 23:59:59.999999998Z'": True}
         self.assertEqual(self.rows(f"SET TimeZone = 'Europe/Prague'; SELECT {', '.join(answers)} FROM fine"),
                          [tuple(answers.values())])
         send_instants("zero", "0001-01-01T00:00:00Z", "2026-01-31T23:59:59.999999999Z")

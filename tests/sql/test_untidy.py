@@ -36,8 +36,8 @@ class Untidy(SqlTest):
                 self.assertEqual(self.rows(f"SELECT _offset FROM dead WHERE {condition}"), [(0,)])
                 self.assertEqual(self.offsets("dead", condition), [0])
         self.assertIn("Grüße: timed out", self.sql("FROM dead")[0])
-        self.assertEqual(self.rows("SELECT DISTINCT hex(_headers['offset']), _headers['offset'], _headers['offset']::VARCHAR, "
-                                   "octet_length(_headers['offset']) FROM dead"),
+        self.assertEqual(self.rows("SELECT DISTINCT hex(_headers['offset']), _headers['offset'], "
+                                   "_headers['offset']::VARCHAR, octet_length(_headers['offset']) FROM dead"),
                          [("00000000000000C8", base64.b64encode(offset).decode(), r"\x00" * 7 + r"\xC8", 8)])
         self.sql("--into", "copied", "SELECT 1 AS n, _headers FROM dead WHERE _offset = 0")
         self.assertEqual(self.receive("copied")[0].headers(), [("offset", offset), ("reason", "Grüße: timed out".encode())])

@@ -69,9 +69,10 @@ void cut_nanoseconds(const cast_call& with) {
 }
 
 /// DuckDB's direct casts are missing, or ignore the session's time zone.
-void cast_through_instant(const cast_call& with) {
-  const owned_type instant = parse_type(with.factory, "TIMESTAMPTZ");
-  const duckdb_v2_logical_type_handle types[] = {instant};
+template <type_kind Between>
+void cast_through(const cast_call& with) {
+  const owned_type type = parse_type(with.factory, type_text({.kind = Between}));
+  const duckdb_v2_logical_type_handle types[] = {type};
   const owned_chunk chunk(get(duckdb_v2_data_chunk_create, with.factory, types, 1));
   const auto between = get(duckdb_v2_data_chunk_get_vector, chunk, 0);
   call(duckdb_v2_vector_cast, with.factory, with.from, between, with.mode, nullptr, nullptr);
@@ -129,9 +130,10 @@ void register_cast(duckdb_v2_connection_handle connection, std::string_view from
 
 void register_casts(duckdb_v2_connection_handle connection) {
   register_cast<cut_nanoseconds>(connection, "TIMESTAMPTZ_NS", "TIMESTAMPTZ", last_resort);
-  register_cast<cast_through_instant>(connection, "TIMESTAMPTZ_NS", "TIMESTAMP", only_explicit);
-  register_cast<cast_through_instant>(connection, "TIMESTAMP", "TIMESTAMPTZ_NS", last_resort);
-  register_cast<cast_through_instant>(connection, "DATE", "TIMESTAMPTZ_NS", last_resort);
+  register_cast<cast_through<type_kind::instant>>(connection, "TIMESTAMPTZ_NS", "TIMESTAMP", only_explicit);
+  register_cast<cast_through<type_kind::timestamp>>(connection, "TIMESTAMPTZ_NS", "TIME", only_explicit);
+  register_cast<cast_through<type_kind::instant>>(connection, "TIMESTAMP", "TIMESTAMPTZ_NS", last_resort);
+  register_cast<cast_through<type_kind::instant>>(connection, "DATE", "TIMESTAMPTZ_NS", last_resort);
 
   const auto factory = get(duckdb_v2_connection_get_factory, connection);
   const owned<duckdb_v2_custom_type_handle, duckdb_v2_custom_type_destroy> header(
