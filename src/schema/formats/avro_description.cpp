@@ -86,7 +86,7 @@ class avro_describer {
 }  // namespace
 
 std::shared_ptr<const type_description> describe_avro(const avro::connect_plan& exact_plan) {
-  const auto out = std::make_shared<type_description>();
+  auto out = std::make_shared<type_description>();
   avro_describer(*out).describe(exact_plan);
   return out;
 }

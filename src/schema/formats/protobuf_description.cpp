@@ -94,7 +94,7 @@ class message_describer {
 
 std::shared_ptr<const type_description> describe_message(const connect_plan& exact_plan, const pb::Message& empty) {
   if (exact_plan.shape.type() != connect::schema_type::structure) return nullptr;
-  const auto out = std::make_shared<type_description>();
+  auto out = std::make_shared<type_description>();
   out->is_protobuf = true;
   out->is_generated = is_generated_message(*empty.GetDescriptor());
   described_type& root = out->types.emplace_back(described_type{.shape = exact_plan.shape, .label = "message"});
