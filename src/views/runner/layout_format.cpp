@@ -9,6 +9,7 @@
 #include "data/base64.hpp"
 #include "data/json.hpp"
 #include "data/logical_types.hpp"
+#include "records/schema_history.hpp"
 #include "sql/inference.hpp"
 
 // The structured bindings stop compiling when a struct gets a member, which must then be stored too.
@@ -19,8 +20,8 @@ using nlohmann::json;
 
 constexpr auto kind_names = std::to_array<std::string_view>(
     {"boolean", "integer", "float32", "float64", "text", "json", "bytes", "date", "time", "time_ns", "timestamp",
-     "timestamp_ns", "instant", "interval", "decimal", "list", "map", "structure"});
-static_assert(kind_names.size() == std::to_underlying(sql::type_kind::structure) + 1);
+     "timestamp_ns", "instant", "interval", "decimal", "list", "map", "structure", "instant_ns"});
+static_assert(kind_names.size() == std::to_underlying(sql::type_kind::instant_ns) + 1);
 constexpr auto source_names = std::to_array<std::string_view>(
     {"partition", "offset", "timestamp", "key", "operation", "field", "headers", "value", "record"});
 static_assert(source_names.size() == std::to_underlying(sql::column_source::record) + 1);
@@ -62,14 +63,16 @@ connect::typed_value read_default(const json& from, sql::type_kind kind) {
 }
 
 json write_column(const sql::column& from) {
-  const auto& [name, kind, precision, scale, children, field, default_value] = from;
+  const auto& [name, kind, precision, scale, children, field, default_value, may_be_backfilled, is_header] = from;
   json out = {{"name", name},
               {"kind", kind_names.at(std::to_underlying(kind))},
               {"precision", precision},
               {"scale", scale},
               {"children", json::array()},
               {"field", field},
-              {"default", write_default(default_value)}};
+              {"default", write_default(default_value)},
+              {"may_be_backfilled", may_be_backfilled},
+              {"is_header", is_header}};
   for (const sql::column& child : children) out["children"].push_back(write_column(child));
   return out;
 }
@@ -79,20 +82,31 @@ sql::column read_column(const json& from) {
                   .kind = parse_name<sql::type_kind>(kind_names, from.at("kind")),
                   .precision = from.at("precision"),
                   .scale = from.at("scale"),
-                  .field = from.at("field")};
+                  .field = from.at("field"),
+                  .may_be_backfilled = from.at("may_be_backfilled"),
+                  .is_header = from.at("is_header")};
   for (const json& child : from.at("children")) out.children.push_back(read_column(child));
   out.default_value = read_default(from.at("default"), out.kind);
   return out;
 }
 
+/// The topic's subject may lack some of them. If the registry can't be reached, the sample has needed none.
+std::vector<std::int32_t> list_schema_ids(const records::reader_options& of) {
+  return of.history ? of.history->ids().value_or(std::vector<std::int32_t>()) : std::vector<std::int32_t>();
+}
+
 }  // namespace
 
 json write_layout(const sql::topic_layout& from) {
-  // The header has already decided the columns.
-  [[maybe_unused]] const auto& [columns, sources, keys, values, decodes_keys, decodes_values, view_header] = from;
+  // The view's header has already decided the columns, and the sample is never taken again.
+  [[maybe_unused]] const auto& [columns, sources, keys, values, decodes_keys, decodes_values, view_header,
+                                unsampled_bytes, has_inferred_fields] = from;
   json out = {{"columns", json::array()},
               {"key_form", records::name_of(keys.form)},
               {"value_form", records::name_of(values.form)},
+              {"key_schemas", list_schema_ids(keys)},
+              {"value_schemas", list_schema_ids(values)},
+              {"has_inferred_fields", has_inferred_fields},
               {"decodes_keys", decodes_keys},
               {"decodes_values", decodes_values}};
   for (std::size_t i = 0; i < columns.size(); ++i)
@@ -100,12 +114,18 @@ json write_layout(const sql::topic_layout& from) {
   return out;
 }
 
-sql::topic_layout read_layout(const json& from, const std::optional<schema::registry_client>& registry) {
+sql::topic_layout read_layout(const json& from, std::string_view topic,
+                              const std::optional<schema::registry_client>& registry) {
   const auto form = [&](const char* name) { return records::parse_form(from.at(name).get<std::string>()).value(); };
   sql::topic_layout out{.keys = {.is_key = true, .form = form("key_form"), .registry = registry},
                         .values = {.form = form("value_form"), .registry = registry},
                         .decodes_keys = from.at("decodes_keys"),
-                        .decodes_values = from.at("decodes_values")};
+                        .decodes_values = from.at("decodes_values"),
+                        .has_inferred_fields = from.at("has_inferred_fields")};
+  out.keys.history =
+      records::make_topic_history(out.keys, topic, from.at("key_schemas").get<std::vector<std::int32_t>>());
+  out.values.history =
+      records::make_topic_history(out.values, topic, from.at("value_schemas").get<std::vector<std::int32_t>>());
   for (const json& column : from.at("columns"))
     out.add(parse_name<sql::column_source>(source_names, column.at("source")), read_column(column));
   return out;

@@ -10,7 +10,7 @@ namespace moldau::views {
 
 [[nodiscard]] nlohmann::json write_layout(const sql::topic_layout& from);
 /// Throws `std::exception` if the JSON is malformed.
-[[nodiscard]] sql::topic_layout read_layout(const nlohmann::json& from,
+[[nodiscard]] sql::topic_layout read_layout(const nlohmann::json& from, std::string_view topic,
                                             const std::optional<schema::registry_client>& registry);
 
 }  // namespace moldau::views

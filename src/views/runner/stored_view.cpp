@@ -90,7 +90,8 @@ result<definition> read_definition(std::string_view text, const std::optional<sc
     for (const json& input : from.at("inputs")) {
       out.inputs.push_back({.name = input.at("topic"),
                             .id = read_topic_id(input.at("id")),
-                            .layout = std::make_shared<sql::topic_layout>(read_layout(input.at("layout"), registry))});
+                            .layout = std::make_shared<sql::topic_layout>(
+                                read_layout(input.at("layout"), input.at("topic").get<std::string>(), registry))});
     }
     return out;
   });
