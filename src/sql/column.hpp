@@ -10,6 +10,7 @@
 
 #include "moldau/connect/transform.hpp"
 #include "sql/names.hpp"
+#include "sql/text_census.hpp"
 
 namespace moldau::sql {
 
@@ -49,6 +50,8 @@ struct column {
   std::string field = {};
   /// For records whose version of the schema lacks the field.
   connect::typed_value default_value = {};
+  /// Of text.
+  text_content content = text_content::unknown;
 };
 
 /// The type in DuckDB's syntax.

@@ -1,7 +1,7 @@
 #pragma once
 
 #include <cstdint>
-#include <map>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <span>
@@ -12,6 +12,7 @@
 
 #include "moldau/connect/value.hpp"
 #include "moldau/core/result.hpp"
+#include "sql/origins.hpp"
 
 namespace moldau::sql {
 
@@ -19,22 +20,11 @@ class catalog;
 class column_buffer;
 struct column;
 
-/// A column's place among the stars of a select list.
-enum class star_position : std::uint8_t { before, between, after };
-
 struct statement {
   std::string text;
   bool is_query = false;
   /// False if it names each of its columns.
   bool may_have_star = true;
-  /// Whether its rows are unchanged rows of one of the catalog's tables, as in `SELECT * FROM orders WHERE ...`.
-  bool selects_whole_rows = false;
-  /// The same, but with another `_key`.
-  bool changes_only_key = false;
-  /// False if only a star can have selected a column `_value`.
-  bool may_name_value = true;
-  /// The columns that the outermost select list names, in lower case. Nothing if there is no such list, as in a union.
-  std::optional<std::map<std::string, star_position>> named_columns = {};
 };
 
 /// Takes a result's rows, on the thread that runs the statement. Statements such as `SET` don't call it.
@@ -46,6 +36,12 @@ class result_sink {
   [[nodiscard]] virtual bool wants_text() const = 0;
   /// Otherwise a repeated name gets a suffix.
   [[nodiscard]] virtual bool takes_equal_names() const { return false; }
+  /// A query with a plan calls one of the next two before `begin`: `choose_columns` if the sink takes records. The
+  /// result then ends with a column `_record` for each source whose `_key` or `_value` it has, and the sink returns the
+  /// indexes of the columns that it wants. If a `_record` is among them, the catalog's tables must have that column.
+  [[nodiscard]] virtual bool takes_records() const { return false; }
+  [[nodiscard]] virtual result<std::vector<std::size_t>> choose_columns(std::span<const column_origin>) { return {}; }
+  virtual void note_origins(std::span<const column_origin>) {}
   [[nodiscard]] virtual result<void> begin(const std::vector<std::string>& names) = 0;
   [[nodiscard]] virtual result<void> write(std::span<const connect::value> row) = 0;
   [[nodiscard]] virtual result<void> finish() = 0;
@@ -86,6 +82,11 @@ class engine {
   /// Call it just before the statement runs, because earlier statements can change the meaning of its names.
   [[nodiscard]] virtual result<statement> parse(const std::string& text) = 0;
   [[nodiscard]] virtual result<void> run(const std::string& text, result_sink& sink, const std::stop_token& stop) = 0;
+  /// The SQL that `run` executes for a query, in which text and JSON follow their meaning. It is the query's own text
+  /// if that needs no change, or is wrong. Otherwise it is the bound plan: views and macros are expanded, a table is a
+  /// call of `topic`, `latest` or `tail` whose columns are selected by name, and `now()` is still a call. It uses only
+  /// DuckDB's functions and the macros that each engine has.
+  [[nodiscard]] virtual result<std::string> rewrite(const std::string& text) = 0;
   /// The text of a constant expression's value.
   [[nodiscard]] virtual result<std::string> evaluate(const std::string& expression) = 0;
   [[nodiscard]] virtual result<std::unique_ptr<prepared_query>> prepare(const std::string& text,
@@ -105,6 +106,10 @@ struct engine_options {
   /// A private folder for the data that doesn't fit in memory.
   std::string spill_folder = {};
   std::optional<engine_lock> lock = {};
+  /// Starts sooner, and defines the macros of `rewrite` only when `run`, `prepare` or `rewrite` needs them.
+  bool defers_macros = false;
+  /// Called on the thread that runs the statement.
+  std::function<void(std::string_view)> on_warning = [](std::string_view) {};
 };
 
 /// Loads the engine's library at the first call. Errors: `invalid_config` if it isn't installed.

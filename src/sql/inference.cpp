@@ -135,6 +135,7 @@ void type_inference::add_value(const connect::schema& schema, const connect::val
     widen(type_kind::boolean);
   } else if (value.kind() == value_kind::string || value.kind() == value_kind::bytes) {
     widen(value.kind() == value_kind::string ? type_kind::text : type_kind::bytes);
+    texts_.add(value.text());
   } else if (value.kind() == value_kind::array) {
     if (!widen(type_kind::list)) return;
     type_inference& items = child("item");
@@ -199,6 +200,7 @@ column type_inference::to_column(unique_names taken) const {
   if (out.kind == type_kind::decimal || out.kind == type_kind::float64) choose_number_type(out);
   if (out.kind == type_kind::structure && children_.empty()) out.kind = type_kind::json;
   if (out.kind == type_kind::json) return out;
+  if (out.kind == type_kind::text) out.content = texts_.content();
   for (const type_inference& one : children_) {
     out.children.push_back(one.to_column());
     out.children.back().name = taken.add(one.field_);

@@ -62,6 +62,7 @@ class type_inference {
   std::int64_t scale_ = 0;
   bool fits_double_ = true;
   bool is_declared_decimal_ = false;
+  text_census texts_;
 };
 
 }  // namespace moldau::sql

@@ -111,6 +111,8 @@ result<void> record_shape::read(const record_plan& plan, const part_reader& part
       MOLDAU_TRY_ASSIGN(const connect::typed_value part, parts(index, used.part));
       if (is_described) select_list += ", ";
       MOLDAU_TRY(add_field(used, {{}, part.schema, part.value}, checker));
+      if (is_described && used.part == record_part::value && select_list.back() != null_marker)
+        columns.back().name = "_value";
     } else {
       if (!row) {
         MOLDAU_TRY_ASSIGN(row, parts(index, record_part::row));

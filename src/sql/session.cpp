@@ -5,7 +5,6 @@
 #include <algorithm>
 
 #include "sql/topic_catalog.hpp"
-#include "sql/topic_writer.hpp"
 
 namespace moldau::sql {
 namespace {
@@ -45,15 +44,6 @@ std::unexpected<error> add_remedy(error why, bool may_lack_columns) {
   return std::unexpected(std::move(why));
 }
 
-/// Selects the stored record, and a new key as the last column.
-std::string make_copy_query(const statement& query) {
-  if (!query.changes_only_key) return fmt::format("SELECT _record FROM ({})", query.text);
-  const auto& named = query.named_columns;
-  // After the star's own `_key`, the new one gets a suffix.
-  const bool is_last = named && named->contains("_key") && named->at("_key") == star_position::after;
-  return fmt::format("SELECT _record, {} FROM ({})", is_last ? "COLUMNS('(?i)^_key_[0-9_]+$')" : "_key", query.text);
-}
-
 }  // namespace
 
 session::session(read_options options)
@@ -66,6 +56,8 @@ result<session> session::open(read_options options, engine_options of_engine) {
   MOLDAU_TRY(records::parse_form(options.value_type));
   session out(std::move(options));
   of_engine.tables = out.topics_.get();
+  of_engine.defers_macros = true;
+  of_engine.on_warning = out.warn_;
   MOLDAU_TRY_ASSIGN(out.engine_, open_engine(of_engine));
   return out;
 }
@@ -86,7 +78,6 @@ result<void> session::execute(const std::string& text, result_sink& sink, const 
 }
 
 result<void> session::run(const statement& one, result_sink& sink, const std::stop_token& stop) {
-  may_define_value_ |= !one.is_query && fold_case(one.text).contains("_value");
   topics_->begin_statement({.stop = stop, .needs_all_fields = one.may_have_star});
   return execute(one.text, sink, stop);
 }
@@ -102,21 +93,12 @@ result<void> session::write_parquet(const statement& query, const std::string& p
   return run(copy, unused, stop);
 }
 
-result<std::uint64_t> session::write_topic(const statement& query, client::producer_options producer,
-                                           const std::string& topic, const std::stop_token& stop) {
-  const bool copies = query.selects_whole_rows || query.changes_only_key;
-  topics_->begin_statement(
-      {.stop = stop, .needs_all_fields = query.may_have_star && !copies, .has_record_column = copies});
-  statement inspected = query;
-  inspected.may_name_value |= may_define_value_;
-  topic_writer writer(std::move(producer), topic, std::move(inspected), *topics_);
-  const auto done = execute(copies ? make_copy_query(query) : query.text, writer, stop);
-  if (writer.possible_tombstones() > 0 && topics_->has_read_tombstone()) {
-    warn_(
-        fmt::format("the query read tombstones, and wrote only null fields in {} of its records, which deletes no key; "
-                    "select * to keep tombstones, or drop them with WHERE _value IS NOT NULL",
-                    writer.possible_tombstones()));
-  }
+result<std::uint64_t> session::write_topic(const statement& query, write_options options, const std::stop_token& stop) {
+  topics_->begin_statement({.stop = stop, .needs_all_fields = query.may_have_star});
+  const std::string topic = options.topic;
+  topic_writer writer(std::move(options), *topics_, warn_);
+  const auto done = execute(query.text, writer, stop);
+  writer.warn_of_tombstones();
   if (done) return writer.acknowledged_records();
   // The first error is the cause.
   static_cast<void>(writer.finish());

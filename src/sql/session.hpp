@@ -7,9 +7,9 @@
 #include <string>
 #include <vector>
 
-#include "moldau/client/producer.hpp"
 #include "sql/engine.hpp"
 #include "sql/read_options.hpp"
+#include "sql/topic_writer.hpp"
 
 /// SQL over topics, with DuckDB as the engine. docs/internals/sql.md has the design.
 namespace moldau::sql {
@@ -35,8 +35,8 @@ class session {
   [[nodiscard]] result<void> write_parquet(const statement& query, const std::string& path,
                                            const std::stop_token& stop);
   /// Returns the number of records. After an error the earlier records stay written, and a warning counts them.
-  [[nodiscard]] result<std::uint64_t> write_topic(const statement& query, client::producer_options producer,
-                                                  const std::string& topic, const std::stop_token& stop);
+  [[nodiscard]] result<std::uint64_t> write_topic(const statement& query, write_options options,
+                                                  const std::stop_token& stop);
 
   /// For completion: tables, keywords and functions, and the columns of the topics that statements have used.
   [[nodiscard]] result<std::set<std::string>> list_words(const std::stop_token& stop);
@@ -49,8 +49,6 @@ class session {
   std::function<void(std::string_view)> warn_;
   std::unique_ptr<topic_catalog> topics_;
   std::unique_ptr<engine> engine_;
-  /// Whether a view or table of the session may have a computed `_value`.
-  bool may_define_value_ = false;
 };
 
 }  // namespace moldau::sql

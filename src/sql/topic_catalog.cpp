@@ -30,13 +30,13 @@ result<void> topic_catalog::finish_statement() {
   return {};
 }
 
-bool topic_catalog::has_field_columns() const {
-  for (const auto& [name, topic] : topics_) {
-    for (const auto& [forms, layout] : topic.layouts) {
-      if (!layout || layout->fields().empty()) return false;
-    }
-  }
-  return !topics_.empty();
+bool topic_catalog::is_read_as(const std::string& topic, const std::string& table) const {
+  return topics_.contains(topic) &&
+         (table == topic || (!topics_.contains(table) && fold_case(table) == fold_case(topic)));
+}
+
+std::size_t topic_catalog::count_read_partitions(const std::string& topic) const {
+  return topics_.contains(topic) ? topics_.at(topic).ranges.size() : 0;
 }
 
 /// Queries of files need no broker.
@@ -116,11 +116,16 @@ result<std::shared_ptr<const table>> topic_catalog::open(const table_request& re
   if (!layout) {
     MOLDAU_TRY_ASSIGN(topic_layout inferred, infer_layout(*context_, topic->ranges, key_form, value_form));
     for (const column& one : inferred.columns) seen_columns_.insert(one.name);
-    if (statement_.has_record_column) add_record_column(inferred);
     layout = std::make_shared<topic_layout>(std::move(inferred));
   }
+  std::shared_ptr<const topic_layout> shown = layout;
+  if (statement_.has_record_column) {
+    topic_layout extended = *layout;
+    add_record_column(extended);
+    shown = std::make_shared<topic_layout>(std::move(extended));
+  }
   return std::make_shared<topic_table>(topic_table::definition{.context = context_,
-                                                               .layout = layout,
+                                                               .layout = shown,
                                                                .ranges = topic->ranges,
                                                                .request = request,
                                                                .needs_all_fields = statement_.needs_all_fields});

@@ -38,8 +38,15 @@ class topic_catalog final : public catalog {
 
   /// The columns of all topics that statements have used.
   [[nodiscard]] const std::set<std::string>& seen_columns() const { return seen_columns_; }
-  /// Whether the statement reads topics, and all of them have columns for their fields.
-  [[nodiscard]] bool has_field_columns() const;
+  /// Whether the statement reads `topic` where it names `table`.
+  [[nodiscard]] bool is_read_as(const std::string& topic, const std::string& table) const;
+  /// 0 if the statement doesn't read the topic.
+  [[nodiscard]] std::size_t count_read_partitions(const std::string& topic) const;
+  /// Gives the tables that the statement opens from now on the column `_record`.
+  void show_records(bool reads_fields) {
+    statement_.has_record_column = true;
+    statement_.needs_all_fields &= reads_fields;
+  }
   [[nodiscard]] bool has_read_tombstone() const { return context_->has_read_tombstone(); }
 
  private:

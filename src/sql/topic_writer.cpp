@@ -7,7 +7,7 @@
 
 #include "data/json.hpp"
 #include "data/logical_types.hpp"
-#include "sql/names.hpp"
+#include "schema/formats/id_headers.hpp"
 #include "sql/topic_catalog.hpp"
 
 namespace moldau::sql {
@@ -56,97 +56,145 @@ result<std::vector<connect::value>> to_header_list(const connect::value& from) {
 
 }  // namespace
 
-topic_writer::topic_writer(client::producer_options options, std::string topic, statement query,
-                           const topic_catalog& sources)
-    : options_(std::move(options)), topic_(std::move(topic)), query_(std::move(query)), sources_(sources) {
-  options_.stop_at_failure = options_.idempotence;
-  options_.on_delivery = [this](const client::delivery_report& report) {
+topic_writer::topic_writer(write_options options, topic_catalog& sources, std::function<void(std::string_view)> warn)
+    : options_(std::move(options)), sources_(sources), warn_(std::move(warn)) {
+  options_.producer.stop_at_failure = options_.producer.idempotence;
+  options_.producer.on_delivery = [this](const client::delivery_report& report) {
     const std::scoped_lock lock(mutex_);
     if (report.error == nullptr) ++acknowledged_;
     if (report.error != nullptr && deliveries_) deliveries_ = std::unexpected(*report.error);
   };
 }
 
-/// A column that the query names wins over those of stars, and otherwise the first table's does.
-result<void> topic_writer::add_part(const std::string& name, std::size_t index) {
-  if (parts_.emplace(name, index).second) return {};
-  star_position position = star_position::between;
-  if (const auto& named = query_.named_columns)
-    position = named->contains(name) ? named->at(name) : star_position::before;
-  if (position == star_position::after) parts_[name] = index;
-  if (position != star_position::between) return {};
-  return fail(errc::invalid_request,
-              fmt::format("the result has several columns {0}; rename the others, or write * EXCLUDE ({0})", name));
+result<std::vector<std::size_t>> topic_writer::choose_columns(std::span<const column_origin> columns) {
+  MOLDAU_TRY_ASSIGN(columns_, choose_into_columns(columns, [&](const std::string& table) {
+                      return sources_.is_read_as(options_.topic, table);
+                    }));
+  has_chosen_columns_ = true;
+  if (std::ranges::any_of(columns_->chosen, [&](std::size_t i) { return columns[i].column == record_column_name; }))
+    sources_.show_records(!columns_->value.stored);
+  return columns_->chosen;
 }
 
 result<void> topic_writer::begin(const std::vector<std::string>& names) {
-  unique_names field_names;
-  for (std::size_t i = 0; i < names.size(); ++i) {
-    const std::string name = fold_case(names[i]);
-    if (name == "_key" || name == "_value" || name == "_headers" || name == "_timestamp") {
-      MOLDAU_TRY(add_part(name, i));
-    } else if (name == "_partition" || name == "_offset") {
-      parts_.emplace(name, i);
-    } else {
-      fields_.emplace_back(field_names.add(names[i]), i);
-    }
+  if (!has_chosen_columns_) {
+    std::vector<column_origin> columns;
+    columns.reserve(names.size());
+    for (const std::string& name : names) columns.push_back({.name = name});
+    MOLDAU_TRY_ASSIGN(columns_, choose_into_columns(columns, [](const std::string&) { return false; }));
   }
-  const bool is_value_redundant = !query_.may_name_value && parts_.contains("_offset") && sources_.has_field_columns();
-  if (parts_.contains("_value") && !fields_.empty() && !is_value_redundant) {
-    return fail(
-        errc::invalid_request,
-        fmt::format("the result has both _value and fields such as {}; select only one of them, for example with "
-                    "* EXCLUDE (_value)",
-                    quote_name(fields_.front().first.text())));
-  }
-  if (!parts_.contains("_value") && fields_.empty()) {
-    return fail(errc::invalid_request,
-                "the result has no column for the records' values; NULL AS _value writes tombstones");
-  }
-  MOLDAU_TRY_ASSIGN(producer_, client::producer::make(options_));
+  MOLDAU_TRY_ASSIGN(producer_, client::producer::make(options_.producer));
   return {};
 }
 
-result<void> topic_writer::write(std::span<const connect::value> row) {
-  if (query_.selects_whole_rows || query_.changes_only_key) {
-    const connect::value& record = row.front();
-    const std::int64_t time_ms = record["timestamp"].integer();
-    MOLDAU_TRY_ASSIGN(const auto key, to_record_part(query_.changes_only_key ? row.back() : record["key"]));
-    return send(key, record["value"], record["headers"].items(), time_ms < 0 ? std::nullopt : std::optional(time_ms));
-  }
-  const auto part = [&](std::string_view name) {
-    const auto found = parts_.find(name);
-    return found == parts_.end() ? connect::value() : row[found->second];
-  };
-  std::vector<connect::value::entry> object;
-  // The missing side of an outer join has no offset.
-  const bool is_tombstone = parts_.contains("_value") && part("_value").is_null() && !part("_offset").is_null();
-  if (!is_tombstone) {
-    for (const auto& [name, index] : fields_) object.emplace_back(name, row[index]);
-  }
-  if (std::ranges::all_of(object, [](const auto& field) { return field.second.is_null(); }) &&
-      !parts_.contains("_value") && !part("_key").is_null()) {
-    ++possible_tombstones_;
-  }
-  MOLDAU_TRY_ASSIGN(const auto key, to_record_part(part("_key")));
-  MOLDAU_TRY_ASSIGN(const auto value, to_record_part(object.empty() ? part("_value") : connect::value::map(object)));
-  MOLDAU_TRY_ASSIGN(const auto headers, to_header_list(part("_headers")));
-  MOLDAU_TRY_ASSIGN(const auto timestamp_ms, to_timestamp_ms(part("_timestamp")));
-  return send(key, value, headers, timestamp_ms);
+const connect::value& topic_writer::cell(row_view row, into_columns::place place) const {
+  static const connect::value none;
+  return place ? row[has_chosen_columns_ ? *place : columns_->chosen[*place]] : none;
 }
 
-result<void> topic_writer::send(const connect::value& key, const connect::value& value,
-                                std::span<const connect::value> headers, std::optional<std::int64_t> timestamp_ms) {
+result<connect::value> topic_writer::encode(const connect::value& from, bool is_key) {
+  if (from.is_null() || from.kind() == connect::value_kind::bytes || !options_.registry) return to_record_part(from);
+  auto& encoder = encoders_[is_key ? 1 : 0];
+  if (!encoder) {
+    const char* const part = is_key ? "key" : "value";
+    auto opened = subject_encoder::open(*options_.registry, fmt::format("{}-{}", options_.topic, part));
+    if (!opened && opened.error().code == errc::network_exception) {
+      if (options_.expects_registry)
+        warn_(fmt::format(
+            "the records are written without a schema, because the registry didn't say whether '{}' has one: {}",
+            options_.topic, opened.error().message));
+      options_.registry.reset();
+    } else if (!opened && opened.error().code != errc::not_found) {
+      return fail(errc::invalid_request,
+                  fmt::format("the {} schema of '{}' can't be used: {}", part, options_.topic, opened.error().message));
+    }
+    encoder.emplace(opened ? std::optional(*std::move(opened)) : std::nullopt);
+  }
+  if (!*encoder) return to_record_part(from);
+  MOLDAU_TRY_ASSIGN(const std::string bytes, (*encoder)->encode(from));
+  return connect::value::bytes(as_bytes(bytes));
+}
+
+result<connect::value> topic_writer::make_value(row_view row) {
+  const into_columns& from = *columns_;
+  if (from.value.stored) {
+    if (!cell(row, from.value.stored).is_null()) return cell(row, from.value.stored)["value"];
+    return fail(errc::invalid_request, "a row of the outer join has no record to copy; add WHERE _offset IS NOT NULL");
+  }
+  const connect::value& value = cell(row, from.value.column);
+  const bool is_tombstone = from.value.column && value.is_null() && !cell(row, from.presence).is_null();
+  if (from.fields.empty() || is_tombstone) return encode(value, false);
+  std::vector<connect::value::entry> object;
+  for (const auto& [name, place] : from.fields) object.emplace_back(name, cell(row, place));
+  const bool has_key = !cell(row, from.key.column).is_null() || !cell(row, from.key.stored)["key"].is_null();
+  if (has_key && !from.value.column &&
+      std::ranges::all_of(object, [](const auto& field) { return field.second.is_null(); }))
+    ++possible_tombstones_;
+  return encode(connect::value::map(object), false);
+}
+
+/// A header that names a schema belongs to the bytes of its key or value.
+result<std::vector<connect::value>> topic_writer::make_headers(row_view row) const {
+  const into_columns& from = *columns_;
+  const auto stored = cell(row, from.headers.stored)["headers"].items();
+  std::vector<connect::value> out(stored.begin(), stored.end());
+  if (!from.headers.stored) {
+    MOLDAU_TRY_ASSIGN(out, to_header_list(cell(row, from.headers.column)));
+  }
+  for (const bool is_key : {true, false}) {
+    const into_columns::part& part = is_key ? from.key : from.value;
+    const bool has_own_bytes =
+        cell(row, part.column).kind() == connect::value_kind::bytes && (is_key || from.fields.empty());
+    if (has_own_bytes || (part.stored && part.stored == from.headers.stored)) continue;
+    const auto names_schema = [&](const connect::value& name) {
+      return as_text(name.bytes()) == schema::id_header_name(is_key);
+    };
+    for (std::size_t i = out.size(); i >= 2; i -= 2) {
+      const auto entry = out.begin() + static_cast<std::ptrdiff_t>(i);
+      if (names_schema(out[i - 2])) out.erase(entry - 2, entry);
+    }
+    const auto own = cell(row, part.stored)["headers"].items();
+    for (std::size_t i = 0; i + 1 < own.size(); i += 2) {
+      if (names_schema(own[i])) out.insert(out.end(), {own[i], own[i + 1]});
+    }
+  }
+  return out;
+}
+
+result<void> topic_writer::write(std::span<const connect::value> row) {
   MOLDAU_TRY(check_deliveries());
+  const into_columns& from = *columns_;
+  MOLDAU_TRY_ASSIGN(const auto key,
+                    from.key.stored ? cell(row, from.key.stored)["key"] : encode(cell(row, from.key.column), true));
+  MOLDAU_TRY_ASSIGN(const auto value, make_value(row));
+  MOLDAU_TRY_ASSIGN(const auto headers, make_headers(row));
   std::vector<header_view> views;
   for (std::size_t i = 0; i + 1 < headers.size(); i += 2)
     views.push_back({as_text(headers[i].bytes()), view_of_part(headers[i + 1])});
-  return producer_->send({.topic = topic_,
-                          .key = view_of_part(key),
-                          .value = view_of_part(value),
-                          .headers = views,
-                          .timestamp_ms = timestamp_ms},
-                         0);
+  client::outgoing_record record{
+      .topic = options_.topic, .key = view_of_part(key), .value = view_of_part(value), .headers = views};
+  MOLDAU_TRY_ASSIGN(record.timestamp_ms, to_timestamp_ms(cell(row, from.timestamp.column)));
+  if (const connect::value& time = cell(row, from.timestamp.stored)["timestamp"];
+      !time.is_null() && time.integer() >= 0)
+    record.timestamp_ms = time.integer();
+  if (const connect::value& place = cell(row, from.partition); !place.is_null())
+    record.partition = partition_id(static_cast<std::int32_t>(place["partition"].integer()));
+  if (record.key && !record.value && !record.partition) ++hashed_tombstones_;
+  return producer_->send(record, 0);
+}
+
+void topic_writer::warn_of_tombstones() const {
+  if (possible_tombstones_ > 0 && sources_.has_read_tombstone()) {
+    warn_(
+        fmt::format("the query read tombstones, and wrote only null fields in {} of its records, which deletes no key; "
+                    "select * to keep tombstones, or drop them with WHERE _value IS NOT NULL",
+                    possible_tombstones_));
+  }
+  if (hashed_tombstones_ > 0 && !options_.has_partitioner && sources_.count_read_partitions(options_.topic) > 1) {
+    warn_(
+        "the tombstones went to the partitions that Java's producer chooses for their keys; if another client wrote "
+        "those keys, select the topic's own _key, or name that client's --partitioner");
+  }
 }
 
 result<void> topic_writer::finish() {

@@ -1,7 +1,7 @@
 #pragma once
 
+#include <array>
 #include <cstdint>
-#include <map>
 #include <mutex>
 #include <optional>
 #include <string>
@@ -9,46 +9,62 @@
 
 #include "moldau/client/producer.hpp"
 #include "sql/engine.hpp"
+#include "sql/into_columns.hpp"
+#include "sql/subject_encoder.hpp"
 
 namespace moldau::sql {
 
 class topic_catalog;
 
-/// Writes each row of a result as a record.
-///
-/// The columns `_key`, `_headers` and `_timestamp` become those parts, and `_partition` and `_offset` are dropped. The
-/// value is `_value`, or a JSON object of the other columns. Beside fields, the `_value` of a star only marks
-/// tombstones.
+struct write_options {
+  client::producer_options producer = {};
+  std::string topic = {};
+  /// The registry that may have schemas for the topic.
+  std::optional<schema::registry_client> registry = {};
+  /// False for the default address, where most clusters have none.
+  bool expects_registry = true;
+  /// Whether the user has chosen the producer's partitioner.
+  bool has_partitioner = false;
+};
+
+/// Writes each row of a result as a record. `choose_into_columns` finds the record's parts.
 class topic_writer final : public result_sink {
  public:
-  /// If the query copies records, the result must have the column of `add_record_column`, and then only a new key.
-  topic_writer(client::producer_options options, std::string topic, statement query, const topic_catalog& sources);
+  topic_writer(write_options options, topic_catalog& sources, std::function<void(std::string_view)> warn);
 
   bool wants_text() const override { return false; }
   bool takes_equal_names() const override { return true; }
+  bool takes_records() const override { return true; }
+  result<std::vector<std::size_t>> choose_columns(std::span<const column_origin> columns) override;
   result<void> begin(const std::vector<std::string>& names) override;
   result<void> write(std::span<const connect::value> row) override;
   /// Waits for the records that were sent. It may be called after an error, and more than once.
   result<void> finish() override;
 
   [[nodiscard]] std::uint64_t acknowledged_records();
-  /// The records with a key and only null fields, if the result doesn't tell them from tombstones.
-  [[nodiscard]] std::uint64_t possible_tombstones() const { return possible_tombstones_; }
+  /// Warns of records that may not delete the keys that they were meant to.
+  void warn_of_tombstones() const;
 
  private:
-  [[nodiscard]] result<void> add_part(const std::string& name, std::size_t index);
-  [[nodiscard]] result<void> send(const connect::value& key, const connect::value& value,
-                                  std::span<const connect::value> headers, std::optional<std::int64_t> timestamp_ms);
+  using row_view = std::span<const connect::value>;
+
+  [[nodiscard]] const connect::value& cell(row_view row, into_columns::place place) const;
+  [[nodiscard]] result<connect::value> make_value(row_view row);
+  [[nodiscard]] result<connect::value> encode(const connect::value& from, bool is_key);
+  [[nodiscard]] result<std::vector<connect::value>> make_headers(row_view row) const;
   [[nodiscard]] result<void> check_deliveries();
 
-  client::producer_options options_;
-  std::string topic_;
-  statement query_;
-  const topic_catalog& sources_;
+  write_options options_;
+  topic_catalog& sources_;
+  std::function<void(std::string_view)> warn_;
+  std::optional<into_columns> columns_;
+  /// Otherwise the rows have all of the result's columns.
+  bool has_chosen_columns_ = false;
+  /// For values and for keys. Each is looked up for the first row that needs it, and is empty without a schema.
+  std::array<std::optional<std::optional<subject_encoder>>, 2> encoders_;
+  /// The records with a key and only null fields, if the result doesn't tell them from tombstones.
   std::uint64_t possible_tombstones_ = 0;
-  /// The columns' indexes, by their names.
-  std::map<std::string, std::size_t, std::less<>> parts_;
-  std::vector<std::pair<connect::value, std::size_t>> fields_;
+  std::uint64_t hashed_tombstones_ = 0;
 
   std::mutex mutex_;
   std::uint64_t acknowledged_ = 0;

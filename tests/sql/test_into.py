@@ -3,8 +3,14 @@
 import json
 import os
 import re
+import socket
 import subprocess
+from datetime import UTC, date, datetime
 from decimal import Decimal
+
+from confluent_kafka.schema_registry import SchemaRegistryClient
+from confluent_kafka.schema_registry.avro import AvroDeserializer
+from confluent_kafka.serialization import SerializationContext
 
 from sql_cases import SqlTest, parse_lines
 
@@ -56,7 +62,7 @@ class Into(SqlTest):
 
     def test_read_csv_keeps_values_and_honours_its_options(self):
         (self.folder / "titled.csv").write_text("Report\nn;day;price\n" + "1;01/02/2024;1,50\n" * 30000 + "11.5;;\n")
-        query = "SELECT sum(t.n), max(day), max(price) FROM READ_CSV('titled.csv', skip = 1, delim = ';') t"
+        query = "SELECT sum(t.n), max(day), any_value(price) FROM READ_CSV('titled.csv', skip = 1, delim = ';') t"
         self.assertEqual(self.rows(query), [(Decimal("30011.5"), "01/02/2024", "1,50")])
         self.assertIn("skip =", self.refusal("FROM read_csv_auto('titled.csv')"))
         query = "FROM read_csv('titled.csv', skip = 1, dateformat = '%m/%d/%Y', decimal_separator = ','{}) LIMIT 1"
@@ -103,7 +109,7 @@ class Into(SqlTest):
             (b"id,name\n1,a\n2,b\n3,c, d\n", "Line: 4"),
             (b"id;name\n1;a\n2\n3;c\n", "Line: 3"),
             (b"id;name\n1;M\xfcller\n", "iconv"),
-            (b"Report,,\n,,\nid,name,n\n1,a,2\n", "skip = 2"),
+            (b"Report 1,2\n,,\nid,name,n\n1,a,2\n", "skip = 2"),
         ):
             (self.folder / "bad.csv").write_bytes(content)
             self.assertIn(cause, self.refusal("--into", "refused", "FROM 'bad.csv'"))
@@ -126,6 +132,110 @@ class Into(SqlTest):
         self.sql("--into", "copied", "FROM topic('my.source') WHERE _offset < 3 AND n = 2")
         source = self.parts("my.source")
         self.assertEqual(self.parts("copied"), [*reversed(source), source[2]])
+
+    def register(self, subject, schema, suffix="avsc"):
+        """Returns the bytes with which that schema's records begin."""
+        (self.folder / f"schema.{suffix}").write_text(schema if isinstance(schema, str) else json.dumps(schema))
+        self.tool("schema", "register", subject, self.folder / f"schema.{suffix}", "--schema-registry", self.registry)
+        return b"\0" + SchemaRegistryClient({"url": self.registry}).get_latest_version(subject).schema_id.to_bytes(4)
+
+    def test_whole_records_keep_their_bytes_in_every_spelling(self):
+        prefix = self.register(
+            "orders-value", {"type": "record", "name": "Order", "fields": [{"name": "id", "type": "long"}]}
+        )
+        self.send("orders", [{"key": prefix + b"\2", "value": prefix + b"\2", "headers": [("hop", b"a"), ("hop", b"b")]}])
+        queries = [
+            "SELECT o.* FROM orders o",
+            "WITH wanted AS (FROM range(3)) FROM orders WHERE id IN (FROM wanted)",
+            "WITH o AS (FROM orders) SELECT b.* FROM o a JOIN o b USING (id)",
+            "CREATE VIEW v AS FROM orders; FROM v",
+            "SELECT DISTINCT * FROM orders",
+            "SELECT * EXCLUDE (_partition, _offset) FROM latest('orders')",
+            "SELECT _value, id, _timestamp, _headers, _key FROM orders GROUP BY ALL",
+            "FROM orders WHERE id > 1 UNION ALL FROM orders QUALIFY rank() OVER (ORDER BY id) = 1",
+            "SELECT * EXCLUDE (_headers) FROM orders",
+        ]
+        for query in queries:
+            self.sql("--into", "retries", query)
+        ((key, value, headers, time),) = self.parts("orders")
+        self.assertEqual(
+            self.parts("retries"), [(key, value, headers, time)] * (len(queries) - 1) + [(key, value, None, time)]
+        )
+
+    def test_other_rows_are_written_in_the_targets_schema_or_refused(self):
+        self.register("paid-key", '"long"')
+        self.register(
+            "paid-value",
+            {
+                "type": "record",
+                "name": "Payment",
+                "fields": [
+                    {"name": "sum", "type": {"type": "bytes", "logicalType": "decimal", "precision": 9, "scale": 2}},
+                    {
+                        "name": "times",
+                        "type": ["null", {"type": "array", "items": {"type": "long", "logicalType": "timestamp-millis"}}],
+                    },
+                    {"name": "day", "type": {"type": "int", "logicalType": "date"}},
+                ],
+            },
+        )
+        self.sql("--into", "paid", "SELECT 7 AS _key, 1.50 AS sum, [epoch_ms(1500)] AS times, DATE '2026-01-31' AS day")
+        self.sql("--into", "paid", "SELECT * REPLACE (sum * 2 AS sum) FROM paid")
+        self.sql("--into", "paid", "SELECT _key, _value FROM paid WHERE _offset = 0")
+        for query in ("SELECT *, 1 AS extra FROM paid", "SELECT * REPLACE (sum / 7 AS sum) FROM paid"):
+            self.assertIn("'paid-value'", self.refusal("--into", "paid", query))
+        read = AvroDeserializer(SchemaRegistryClient({"url": self.registry}))
+        rows = [
+            (read(key, SerializationContext("paid", "key")), read(value, SerializationContext("paid", "value")))
+            for key, value, *_ in self.parts("paid")
+        ]
+        self.assertEqual(
+            rows,
+            [
+                (7, {"sum": Decimal(one), "times": [datetime.fromtimestamp(1.5, UTC)], "day": date(2026, 1, 31)})
+                for one in ("1.50", "3.00", "1.50")
+            ],
+        )
+        prefix = self.register("proto-value", 'syntax = "proto3"; message Row { int64 id = 1; }', "proto")
+        self.sql("--into", "proto", "SELECT 3 AS id")
+        self.assertEqual(self.parts("proto")[0][1], prefix + b"\0\x08\3")
+
+    def test_a_registry_that_does_not_answer_does_not_stop_the_write(self):
+        with socket.socket() as closed:
+            closed.bind(("127.0.0.1", 0))
+            self.environment = {**self.environment, "MOLDAU_SCHEMA_REGISTRY": f"http://127.0.0.1:{closed.getsockname()[1]}"}
+            self.assertIn("without a schema", self.sql("--into", "unasked", "SELECT 1 AS n")[1])
+        self.assertEqual(self.parts("unasked")[0][1], b'{"n":1}')
+
+    def test_rows_of_the_target_keep_their_partition_and_key(self):
+        envelope = {"schema": {"type": "struct", "fields": [{"field": "id", "type": "int32"}]}}
+        self.send(
+            "users",
+            [
+                {"key": json.dumps({**envelope, "payload": {"id": n}}), "value": json.dumps({"n": n}), "partition": n % 3}
+                for n in range(12)
+            ],
+            partitions=3,
+        )
+        places = {(one.key(), one.partition()) for one in self.receive("users", 3)}
+        for query in (
+            "FROM users",
+            "SELECT _key, sum(n) AS n FROM USERS GROUP BY ALL",
+            "SELECT _key, NULL AS _value FROM latest('users')",
+        ):
+            self.assertNotIn("partition", self.sql("--into", "users", query)[1])
+        records = self.receive("users", 3)
+        self.assertEqual((len(records), {(one.key(), one.partition()) for one in records}), (48, places))
+        self.assertIn(
+            "--partitioner", self.sql("--into", "users", "SELECT n AS _key, NULL AS _value FROM users WHERE n = 1")[1]
+        )
+
+    def test_an_option_names_the_partitioner_for_new_keys(self):
+        self.send("hashed", [{"key": str(n), "value": "x"} for n in range(12)], partitions=3)
+        self.sql(
+            "--into", "hashed", "--partitioner", "consistent_random", "SELECT range AS _key, NULL AS _value FROM range(12)"
+        )
+        self.assertEqual(len({(one.key(), one.partition()) for one in self.receive("hashed", 3)}), 12)
 
     def test_reshapes_a_topic_into_itself(self):
         self.send(
@@ -151,11 +261,14 @@ class Into(SqlTest):
         join = "FROM sales s JOIN buyers b ON who = b._key"
         for columns in ("*", "age AS _key, *", "* EXCLUDE (_value), age AS _key, '1970-01-01 00:00:01' AS _timestamp"):
             self.sql("--into", "joined", f"SELECT {columns} {join}")
-        self.assertIn("several columns _key", self.refusal("--into", "joined", f"SELECT s.*, age AS _key, b.* {join}"))
+        self.assertIn("several columns", self.refusal("--into", "joined", f"SELECT who AS _key, *, age AS _key {join}"))
+        for columns in ("s.*, age AS _key, b.*", "s.*, age, b._key"):
+            self.sql("--into", "joined", f"SELECT {columns} {join}")
         self.sql("--into", "joined", "FROM sales RIGHT JOIN buyers ON false")
         *inner, outer = self.parts("joined")
         value = b'{"who":"ada","age":3}'
-        self.assertEqual(inner, [(b"s", value, None, 7), (b"3", value, None, 7), (b"3", value, None, 1000)])
+        self.assertEqual(inner, [(b"s", value, None, 7), (b"3", value, None, 7), (b"3", value, None, 1000),
+                                 (b"3", value, None, 7), (b"ada", value, None, 7)])
         self.assertEqual(outer[1], b'{"who":null,"age":3}')
 
     def test_tombstones_are_kept_or_reported(self):

@@ -5,6 +5,7 @@ MOLDAU_SQL_QUERIES sets the number of queries for each format, and MOLDAU_SQL_SE
 
 import json
 import os
+import re
 from datetime import UTC, datetime, timedelta
 from random import Random
 
@@ -212,6 +213,9 @@ class Queries(SqlTest):
         if is_tiered and KIND != "kafka":
             self.move_to_tier(topic)
         out, err = self.sql("--output", "json", stdin="".join(f"{query}; SELECT 0 AS done;\n" for query in queries))
+        # Some formats have their prices as text, and every query is sorted.
+        if encoding.columns["price"] == "VARCHAR":
+            err = re.sub('moldau: "price" is text.*\n.*\n', "", err)
         self.assertEqual(err, "")
         filled = 0
         for query, answer in zip(queries, out.split('{"done":0}\n')[:-1], strict=True):

@@ -11,8 +11,15 @@ void add_sql_options(CLI::App& command, sql_arguments& arguments) {
   CLI::Option* const output =
       command.add_option("--output", arguments.output, "Output format; json is one object a line")
           ->check(CLI::IsMember({"table", "json", "csv", "parquet"}));
-  command.add_option("--into", arguments.into, "Write the result to this topic; a column _key is the key")
-      ->excludes(output);
+  CLI::Option* const into =
+      command.add_option("--into", arguments.into, "Write the result to this topic; a column _key is the key")
+          ->excludes(output);
+  command
+      .add_option("--partitioner", arguments.partitioner,
+                  "How --into places new keys: as Java, librdkafka (consistent_random) or Sarama (fnv1a_random) does")
+      ->check(CLI::IsMember(
+          {"java", "murmur2", "murmur2_random", "consistent", "consistent_random", "fnv1a", "fnv1a_random"}))
+      ->needs(into);
   command
       .add_option("--key-type", arguments.key_type,
                   "How keys are written, such as string, bytes, int32, int64, double, windowed or session")

@@ -118,12 +118,18 @@ class sql_runner {
       properties.try_emplace("delivery.timeout.ms", std::to_string(in_.timeout_ms));
       if (!properties.contains("max.request.size"))
         properties.try_emplace("buffer.memory", bytes_within(in_.timeout_ms));
-      reader.read(properties, producer_);
+      if (!arguments_.partitioner.empty()) properties["partitioner"] = arguments_.partitioner;
+      into_.topic = *arguments_.into;
+      into_.has_partitioner = properties.contains("partitioner") || properties.contains("partitioner.class");
+      reader.read(properties, into_.producer);
     }
     MOLDAU_TRY(reader.finish());
     note_silence(options.consumer.client, in_.timeout_ms);
-    note_silence(producer_.client, in_.timeout_ms);
+    note_silence(into_.producer.client, in_.timeout_ms);
     MOLDAU_TRY_ASSIGN(options.registry, open_registry_if_set(in_));
+    into_.registry = options.registry;
+    MOLDAU_TRY_ASSIGN(const client::properties of_registry, in_.registry_properties());
+    into_.expects_registry = of_registry.at("schema.registry.url") != "http://localhost:8081";
     MOLDAU_TRY_ASSIGN(sql::session opened,
                       sql::session::open(std::move(options), {.spill_folder = spill_folder_.path()}));
     session_.emplace(std::move(opened));
@@ -132,14 +138,14 @@ class sql_runner {
 
   result<void> run_statement(const std::string& text, bool is_last, const std::stop_token& stop) {
     MOLDAU_TRY_ASSIGN(const sql::statement statement, session_->parse(text, stop));
-    printer_.begin_statement(statement);
+    printer_.begin_statement();
     const bool takes_one_result = arguments_.into || arguments_.output == "parquet";
     if (takes_one_result && statement.is_query != is_last) {
       return fail(errc::invalid_argument, "--into and --output parquet need exactly one query, as the last statement");
     }
     if (!takes_one_result || !is_last) return session_->run(statement, printer_, stop);
     if (!arguments_.into) return session_->write_parquet(statement, "/dev/stdout", stop);
-    MOLDAU_TRY_ASSIGN(const std::uint64_t count, session_->write_topic(statement, producer_, *arguments_.into, stop));
+    MOLDAU_TRY_ASSIGN(const std::uint64_t count, session_->write_topic(statement, into_, stop));
     io::note(fmt::format("wrote {} to '{}'", counted(count, "record", "records"), *arguments_.into));
     return {};
   }
@@ -147,7 +153,7 @@ class sql_runner {
   const context& in_;
   const sql_arguments& arguments_;
   bool is_shell_ = false;
-  client::producer_options producer_;
+  sql::write_options into_;
   sql_printer printer_;
   io::private_folder spill_folder_{"moldau-sql-"};
   std::optional<sql::session> session_;

@@ -17,6 +17,8 @@ struct sql_arguments {
   /// Empty: that of the context.
   std::string output;
   std::optional<std::string> into;
+  /// Empty: that of the client properties.
+  std::string partitioner;
   std::string key_type = "auto";
   std::string value_type = "auto";
   bool samples_all = false;

@@ -28,10 +28,10 @@ void append_csv_row(std::string& to, std::span<const connect::value> row) {
 
 }  // namespace
 
-void sql_printer::begin_statement(const sql::statement& statement) {
+void sql_printer::begin_statement() {
   const std::scoped_lock lock(terminal_mutex_);
   progress_.emplace("reading");
-  has_whole_rows_ = statement.selects_whole_rows;
+  has_whole_rows_ = false;
   lines_.clear();
   table_bytes_ = 0;
 }
@@ -39,6 +39,12 @@ void sql_printer::begin_statement(const sql::statement& statement) {
 void sql_printer::show_progress(std::uint64_t done, std::uint64_t total) {
   const std::scoped_lock lock(terminal_mutex_);
   if (progress_) progress_->show(done, total, done);
+}
+
+void sql_printer::note_origins(std::span<const sql::column_origin> columns) {
+  has_whole_rows_ = std::ranges::all_of(columns, [&](const sql::column_origin& one) {
+    return one.has_all_columns && !one.table.empty() && one.source == columns.front().source;
+  });
 }
 
 result<void> sql_printer::begin(const std::vector<std::string>& names) {

@@ -18,11 +18,12 @@ class sql_printer final : public sql::result_sink {
   /// `format` is "table", "json" or "csv".
   explicit sql_printer(std::string format) : format_(std::move(format)) {}
 
-  void begin_statement(const sql::statement& statement);
+  void begin_statement();
   /// Any thread may call it.
   void show_progress(std::uint64_t done, std::uint64_t total);
 
   bool wants_text() const override { return format_ != "json"; }
+  void note_origins(std::span<const sql::column_origin> columns) override;
   result<void> begin(const std::vector<std::string>& names) override;
   result<void> write(std::span<const connect::value> row) override;
   result<void> finish() override { return flush(); }

@@ -55,7 +55,7 @@ export function ResultView({ result, seconds }) {
         <button type="button" onClick=${() => saveFile("result.jsonl", jsonLines(result))}>Export JSON</button>
       </div>`;
     return [
-      notice("warning", "Some data is missing", truncated ? [cut, ...warnings] : warnings),
+      notice("warning", "Check this result", truncated ? [cut, ...warnings] : warnings),
       series.length > 0 && card("Chart", h(SqlChart, { series })),
       card("Result", table({ label: "Rows", rows: [...rows.keys()], rowKey: (row) => row, columns, empty: "No rows." }), actions),
     ];

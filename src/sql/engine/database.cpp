@@ -3,11 +3,11 @@
 #include <optional>
 
 #include "sql/engine.hpp"
+#include "sql/engine/adapter.hpp"
 #include "sql/engine/file_calls.hpp"
 #include "sql/engine/prepared.hpp"
 #include "sql/engine/statements.hpp"
 #include "sql/engine/table_functions.hpp"
-#include "sql/engine/time_comparisons.hpp"
 #include "sql/engine/vectors.hpp"
 
 namespace moldau::sql::duck {
@@ -23,27 +23,36 @@ constexpr const char* settings[] = {
     "SET extension_directories = ['/dev/null/no-extensions']",
     "SET custom_extension_repository = '/dev/null/no-extensions'",
     "SET allow_persistent_secrets = false",
+    // A statement that is bound a second way has failed to bind the first way.
+    "SET default_transaction_invalidation_policy = 'SYNTACTIC_ERRORS_DO_NOT_INVALIDATE'",
     "ATTACH ':memory:' AS memory",
     "USE memory",
     "SET GLOBAL TimeZone = 'UTC'",
-    as_time_macro,
+    // DuckDB takes these two from the environment. A proxy's address may hold a password.
+    "SET http_proxy = ''",
+    "SET secret_directory = '/dev/null/no-secrets'",
+    // It would move a TRY_CAST into the scan of a CSV file, which then fails for a cell that doesn't fit.
+    "SET disabled_optimizers = 'type_pushdown'",
 };
 
 class database final : public engine {
  public:
   explicit database(const engine_options& options)
-      : context_{.tables = options.tables, .pipes = pipe_copies(options.spill_folder)} {
+      : context_{.tables = options.tables, .pipes = pipe_copies(options.spill_folder), .warn = options.on_warning} {
     // A locked engine could still read and write its spill folder.
     execute("SET temp_directory = " + quote_text(options.lock ? "" : options.spill_folder));
     for (const char* const setting : settings) execute(setting);
+    adapter_.emplace(connection_, context_);
+    if (!options.defers_macros) adapter_->require_macros();
     if (options.lock) {
       execute(fmt::format("SET memory_limit = '{}B'", options.lock->memory_bytes));
       execute(fmt::format("SET threads = {}", options.lock->threads));
       execute("SET enable_external_access = false");
+      execute("SET allowed_configs = ['enable_optimizer']");
     } else {
       execute(
           "SET allowed_configs = ['TimeZone', 'memory_limit', 'threads', 'temp_directory', 'max_temp_directory_size', "
-          "'preserve_insertion_order']");
+          "'preserve_insertion_order', 'enable_optimizer']");
     }
     execute("SET lock_configuration = true");
     context_.is_locked = options.lock.has_value();
@@ -80,35 +89,54 @@ class database final : public engine {
 
   result<std::unique_ptr<prepared_query>> prepare(const std::string& text, std::span<const column> inputs) override {
     std::unique_ptr<prepared_query> out;
-    MOLDAU_TRY(
-        catch_errors([&] { out = prepare_query(connection_, rewrite_time_comparisons(connection_, text), inputs); }));
+    MOLDAU_TRY(catch_errors([&] {
+      out = prepare_query(connection_, adapter_->adapt(text, {.keeps_clock = true, .batch = inputs}, nullptr), inputs);
+    }));
+    return out;
+  }
+
+  result<std::string> rewrite(const std::string& text) override {
+    std::string out;
+    MOLDAU_TRY(as_statement({}, [&] { out = adapt(text, {.keeps_clock = true}, nullptr); }));
     return out;
   }
 
   result<void> run(const std::string& text, result_sink& sink, const std::stop_token& stop) override {
-    context_.stop = stop;
-    auto done = catch_errors([&] {
-      const std::stop_callback interrupt_files(stop,
-                                               [&] { duckdb_v2_connection_interrupt(file_connection_, nullptr); });
-      std::string rewritten = rewrite_time_comparisons(connection_, text);
-      if (!context_.is_locked) rewritten = rewrite_file_calls(file_connection_, context_.pipes, rewritten);
-      const owned_result answer = start_statement(connection_, rewritten);
+    return as_statement(stop, [&] {
+      const owned_result answer = start_statement(connection_, adapt(text, {}, &sink));
       // Only now, because DuckDB forgets an interrupt when a statement starts.
       const std::stop_callback interrupt(stop, [&] { duckdb_v2_connection_interrupt(connection_, nullptr); });
       stream(answer, sink);
     });
+  }
+
+ private:
+  void execute(const std::string& text) { execute_statement(connection_, text); }
+
+  std::string adapt(const std::string& text, const plan_request& request, result_sink* sink) {
+    return adapter_->adapt(context_.is_locked ? text : rewrite_file_calls(file_connection_, context_.pipes, text),
+                           request, sink);
+  }
+
+  /// Runs the body, and forgets the tables and files that it has opened.
+  result<void> as_statement(const std::stop_token& stop, const std::function<void()>& body) {
+    context_.stop = stop;
+    auto done = catch_errors([&] {
+      const std::stop_callback interrupt_files(stop,
+                                               [&] { duckdb_v2_connection_interrupt(file_connection_, nullptr); });
+      body();
+      adapter_->warn_of_unplanned_words();
+    });
     context_.json_files.clear();
+    context_.file_queries.clear();
+    context_.opened.clear();
+    context_.adds_star_probe = false;
     const std::scoped_lock lock(context_.mutex);
     const auto failure = std::exchange(context_.failure, std::nullopt);
     if (!done && failure) done = std::unexpected(*failure);
     if (!done) context_.pipes.restore_names(done.error().message);
     context_.pipes.finish_statement();
     return done;
-  }
-
- private:
-  void execute(const std::string& text) {
-    std::ignore = get(duckdb_v2_result_drain, start_statement(connection_, text));
   }
 
   void stream(const owned_result& answer, result_sink& sink) {
@@ -145,6 +173,7 @@ class database final : public engine {
       get(duckdb_v2_connection_create, instance_)};
   owned<duckdb_v2_connection_handle, duckdb_v2_connection_destroy> file_connection_{
       get(duckdb_v2_connection_create, instance_)};
+  std::optional<statement_adapter> adapter_;
 };
 
 }  // namespace

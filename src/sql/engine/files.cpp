@@ -1,12 +1,15 @@
 #include "sql/engine/files.hpp"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <filesystem>
 #include <vector>
 
+#include "sql/engine/markers.hpp"
 #include "sql/engine/statements.hpp"
+#include "sql/engine/tidy_csv.hpp"
 #include "sql/engine/vectors.hpp"
 #include "sql/names.hpp"
 
@@ -73,12 +76,27 @@ bool is_generated_name(std::string_view name) {
   return name.starts_with(prefix) && name.find_last_not_of("0123456789") == prefix.size() - 1;
 }
 
-std::string make_csv_arguments(const std::string& path) {
-  return fmt::format("{}, {}, all_varchar = true, union_by_name = true", quote_text(path), csv_dialect);
+std::string make_csv_arguments(const std::string& files) {
+  return fmt::format("{}, {}, all_varchar = true, union_by_name = true", files, csv_dialect);
 }
 
 std::vector<std::string> read_csv_names(duckdb_v2_connection_handle connection, const std::string& arguments) {
   return query_cells(connection, fmt::format("SELECT column_name FROM (DESCRIBE FROM read_csv({}))", arguments));
+}
+
+std::vector<text_census> sample_csv_texts(duckdb_v2_connection_handle connection, const std::string& source,
+                                          std::size_t columns) {
+  const auto factory = get(duckdb_v2_connection_get_factory, connection);
+  const owned_result answer = start_statement(connection, fmt::format("FROM {} LIMIT 8000", source));
+  std::vector<text_census> out(columns);
+  while (true) {
+    const owned_chunk chunk(get(duckdb_v2_result_fetch_chunk, answer));
+    if (chunk == nullptr) return out;
+    for (std::size_t i = 0; i < columns; ++i) {
+      for (const connect::value& cell : read_texts(factory, get(duckdb_v2_data_chunk_get_vector, chunk, i)))
+        out[i].add(cell.text());
+    }
+  }
 }
 
 constexpr std::string_view missing_header = "its first line has numbers instead of names";
@@ -116,11 +134,14 @@ std::string make_csv_query(duckdb_v2_connection_handle connection, const std::st
   const auto types = query_cells(connection, fmt::format(csv_types_query, source));
   if (types.empty()) return "FROM " + source;
   if (!is_header_known && lacks_header(names, types)) throw error{errc::invalid_request, std::string(missing_header)};
+  const auto texts = sample_csv_texts(connection, source, names.size());
   std::vector<std::string> columns;
   columns.reserve(names.size());
   for (std::size_t i = 0; i < names.size(); ++i) {
-    columns.push_back(fmt::format("{}({})::{} AS {}", types.at(i) == "BOOLEAN" ? "trim" : "", quote_name(names[i]),
-                                  types.at(i), quote_name(names[i])));
+    const std::string name = quote_name(names[i]);
+    const std::string cast = fmt::format("{}({})::{}", types.at(i) == "BOOLEAN" ? "trim" : "", name, types.at(i));
+    columns.push_back(
+        fmt::format("{} AS {}", types[i] == "VARCHAR" ? mark_content(name, texts[i].content()) : cast, name));
   }
   return fmt::format("SELECT {} FROM {}", fmt::join(columns, ", "), source);
 }
@@ -162,9 +183,11 @@ std::string make_json_source(const std::string& files, const std::string& option
 }
 
 std::optional<std::string> make_file_query(duckdb_v2_connection_handle connection, pipe_copies& pipes,
-                                           const std::string& given_path) {
+                                           const std::string& given_path,
+                                           const std::function<void(std::string_view)>& warn) {
   std::filesystem::path name = fold_case(given_path);
-  if (name.extension() == ".gz" || name.extension() == ".zst") name = name.stem();
+  const bool is_compressed = name.extension() == ".gz" || name.extension() == ".zst";
+  if (is_compressed) name = name.stem();
   const std::string extension = name.extension();
   if (extension == ".json" || extension == ".jsonl" || extension == ".ndjson") {
     return "FROM " + make_json_source(quote_text(given_path), "");
@@ -173,12 +196,17 @@ std::optional<std::string> make_file_query(duckdb_v2_connection_handle connectio
   const std::string path = pipes.to_file(given_path);
   std::string current = path;
   try {
+    std::vector<std::string> files;
+    bool has_copy = false;
     for (const std::string& file : list_files(connection, quote_text(path))) {
-      current = file;
-      check_csv_header(connection, quote_text(file), make_csv_arguments(file), true);
+      current = is_compressed ? file : tidy_csv_file(file, pipes, warn);
+      has_copy = has_copy || current != file;
+      files.push_back(quote_text(current));
+      check_csv_header(connection, files.back(), make_csv_arguments(files.back()), true);
     }
     current = path;
-    return make_csv_query(connection, make_csv_arguments(path), false);
+    const std::string all = has_copy ? fmt::format("[{}]", fmt::join(files, ", ")) : quote_text(path);
+    return make_csv_query(connection, make_csv_arguments(all), false);
   } catch (error& why) {
     explain_csv_error(quote_text(current), why);
     throw;

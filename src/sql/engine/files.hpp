@@ -1,5 +1,6 @@
 #pragma once
 
+#include <functional>
 #include <optional>
 #include <string>
 #include <vector>
@@ -14,7 +15,8 @@ namespace moldau::sql::duck {
 ///
 /// It reads CSV files through `connection`, which must be idle.
 [[nodiscard]] std::optional<std::string> make_file_query(duckdb_v2_connection_handle connection, pipe_copies& pipes,
-                                                         const std::string& given_path);
+                                                         const std::string& given_path,
+                                                         const std::function<void(std::string_view)>& warn);
 
 /// The paths that `files`, which is SQL, stands for.
 [[nodiscard]] std::vector<std::string> list_files(duckdb_v2_connection_handle connection, const std::string& files);

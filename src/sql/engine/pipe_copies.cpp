@@ -14,14 +14,18 @@ bool is_pipe(const std::string& path) {
   return std::filesystem::is_other(path, failed);
 }
 
+std::string pipe_copies::name_copy(const std::string& path) {
+  if (folder_.empty()) return "";
+  return copies_[path] =
+             fmt::format("{}/pipe-{}-{}", folder_, ++count_, std::filesystem::path(path).filename().string());
+}
+
 std::string pipe_copies::to_file(const std::string& path) {
   if (!is_pipe(path)) return path;
   if (const auto known = copies_.find(path); known != copies_.end()) return known->second;
-  const std::string copy =
-      fmt::format("{}/pipe-{}-{}", folder_, ++count_, std::filesystem::path(path).filename().string());
+  const std::string copy = name_copy(path);
   std::ifstream from(path, std::ios::binary);
-  std::ofstream to;
-  if (!folder_.empty()) to.open(copy, std::ios::binary);
+  std::ofstream to(copy, std::ios::binary);
   std::string buffer(std::size_t{64} << 10U, '\0');
   while (from && to) {
     from.read(buffer.data(), std::ssize(buffer));
@@ -33,7 +37,7 @@ std::string pipe_copies::to_file(const std::string& path) {
                 fmt::format("the pipe '{}' can't be copied; set TMPDIR to a writable folder with enough space", path)};
   }
   if (!from.eof()) throw error{errc::invalid_request, fmt::format("the pipe '{}' can't be read", path)};
-  return copies_[path] = copy;
+  return copy;
 }
 
 void pipe_copies::restore_names(std::string& message) const {

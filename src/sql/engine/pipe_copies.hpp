@@ -22,6 +22,8 @@ class pipe_copies {
   void restore_names(std::string& message) const;
   /// The next statement reads its pipes anew.
   void finish_statement() { copies_.clear(); }
+  /// A path for a changed copy of a file. Empty if there is no folder.
+  [[nodiscard]] std::string name_copy(const std::string& path);
 
  private:
   std::string folder_;

@@ -5,8 +5,8 @@
 #include <algorithm>
 #include <span>
 
-#include "data/json.hpp"
 #include "moldau/connect/utf8.hpp"
+#include "sql/engine/syntax_trees.hpp"
 #include "sql/engine/vectors.hpp"
 #include "sql/table.hpp"
 
@@ -26,93 +26,7 @@ std::string list_tables_query(catalog& tables) {
                      fmt::join(names, ","));
 }
 
-bool is_catalog_table(const connect::value& from, const catalog& tables) {
-  if (!from["column_name_alias"].items().empty()) return false;
-  if (from["type"].text() == "TABLE_FUNCTION") {
-    const std::string name = fold_case(from["function"]["function_name"].text());
-    return name == "topic" || name == "latest" || name == "tail";
-  }
-  std::vector<std::string_view> parts;
-  for (const connect::value& part : from["qualified_name"]["path"].items()) parts.push_back(part.text());
-  return from["type"].text() == "BASE_TABLE" && tables.is_table_name(fmt::format("{}", fmt::join(parts, ".")));
-}
-
-bool is_star(const connect::value& item) {
-  return item["class"].text() == "STAR";
-}
-
-/// Whether it selects all columns, and replaces that many.
-bool is_whole_star(const connect::value& star, std::size_t replaced = 0) {
-  for (const char* const list : {"exclude_list", "qualified_exclude_list", "rename_list"}) {
-    if (!star[list].items().empty()) return false;
-  }
-  return is_star(star) && star["expr"].is_null() && star["relation_name"].text().empty() &&
-         star["replace_list"].items().size() == replaced;
-}
-
-std::string selected_name(const connect::value& item) {
-  const auto path = item["column_names"].items();
-  return fold_case(item["alias"].text().empty() && !path.empty() ? path.back().text() : item["alias"].text());
-}
-
-bool is_star_with_key(std::span<const connect::value> selected) {
-  if (selected.size() == 1)
-    return is_whole_star(selected[0], 1) && fold_case(selected[0]["replace_list"].items()[0]["key"].text()) == "_key";
-  return selected.size() == 2 && ((is_whole_star(selected[0]) && selected_name(selected[1]) == "_key") ||
-                                  (is_whole_star(selected[1]) && selected_name(selected[0]) == "_key"));
-}
-
-bool names_value(const connect::value& node) {
-  // The entries of REPLACE and RENAME.
-  if (fold_case(node["key"].text()) == "_value" || fold_case(node["value"].text()) == "_value") return true;
-  if (std::ranges::count(node["select_list"].items(), std::string_view("_value"), selected_name) > 0) return true;
-  for (std::size_t i = 0; i < node.map_size(); ++i) {
-    if (names_value(node.map_value(i))) return true;
-  }
-  return std::ranges::any_of(node.items(), names_value);
-}
-
-std::map<std::string, star_position> find_named_columns(std::span<const connect::value> selected) {
-  std::map<std::string, star_position> out;
-  for (std::size_t i = 0; i < selected.size(); ++i) {
-    star_position position = star_position::between;
-    if (std::ranges::none_of(selected.subspan(i), is_star)) position = star_position::after;
-    if (std::ranges::none_of(selected.first(i), is_star)) position = star_position::before;
-    const auto [entry, is_new] = out.emplace(selected_name(selected[i]), position);
-    if (!is_new) entry->second = star_position::between;
-  }
-  return out;
-}
-
-/// The session's tables and views hide those of the catalog.
-bool is_own_table(duckdb_v2_connection_handle connection, std::string_view name) {
-  const std::string query = fmt::format(
-      "SELECT lower({}) IN (SELECT lower(table_name) FROM duckdb_tables() UNION ALL SELECT lower(view_name) FROM "
-      "duckdb_views())",
-      quote_text(name));
-  return query_text(connection, query).text() == "true";
-}
-
-void inspect_query(duckdb_v2_connection_handle connection, const catalog& tables, statement& query) {
-  const connect::value json =
-      query_text(connection, fmt::format("SELECT json_serialize_sql({})", quote_text(query.text)));
-  const connect::value tree = data::parse_json(json.text()).value_or(connect::value());
-  if (tree["statements"].items().size() != 1) return;
-  const connect::value& node = tree["statements"].items()[0]["node"];
-  query.may_have_star = json.text().contains(R"("class":"STAR")");
-  query.may_name_value = names_value(node);
-  const auto selected = node["select_list"].items();
-  if (!selected.empty()) query.named_columns = find_named_columns(selected);
-  const bool is_whole = selected.size() == 1 && is_whole_star(selected[0]);
-  if ((is_whole || is_star_with_key(selected)) && node["cte_map"]["map"].items().empty() &&
-      is_catalog_table(node["from_table"], tables) &&
-      !is_own_table(connection, node["from_table"]["table_name"].text())) {
-    query.selects_whole_rows = is_whole;
-    query.changes_only_key = !is_whole;
-  }
-}
-
-statement classify(duckdb_v2_connection_handle connection, const catalog& tables, std::string text) {
+statement classify(duckdb_v2_connection_handle connection, std::string text) {
   statement out{.text = std::move(text)};
   switch (get(duckdb_v2_sql_statement_get_type, parse_statement(connection, out.text))) {
     case DUCKDB_V2_STATEMENT_TYPE_LOAD:
@@ -123,7 +37,8 @@ statement classify(duckdb_v2_connection_handle connection, const catalog& tables
       // A prepared plan would keep reading up to the ends that its topics had when it was prepared.
       throw error{errc::invalid_request, "PREPARE isn't supported; use CREATE MACRO name(parameter) AS TABLE query"};
     case DUCKDB_V2_STATEMENT_TYPE_SELECT:
-      inspect_query(connection, tables, out);
+      if (const tree query = syntax_trees(connection).parse_query(out.text); !query.is_null())
+        out.may_have_star = contains_class(query, "STAR");
       [[fallthrough]];
     // A PIVOT.
     case DUCKDB_V2_STATEMENT_TYPE_MULTI:
@@ -159,11 +74,16 @@ owned_statement parse_statement(duckdb_v2_connection_handle connection, const st
   return owned_statement(get(duckdb_v2_statement_iterator_next, statements));
 }
 
-connect::value query_text(duckdb_v2_connection_handle connection, const std::string& query) {
+connect::value query_text(duckdb_v2_connection_handle connection, const std::string& query, std::size_t column) {
   const owned_result answer = start_statement(connection, query);
   const owned_chunk chunk(get(duckdb_v2_result_fetch_chunk, answer));
-  return read_texts(get(duckdb_v2_connection_get_factory, connection), get(duckdb_v2_data_chunk_get_vector, chunk, 0))
+  return read_texts(get(duckdb_v2_connection_get_factory, connection),
+                    get(duckdb_v2_data_chunk_get_vector, chunk, column))
       .at(0);
+}
+
+void execute_statement(duckdb_v2_connection_handle connection, const std::string& text) {
+  std::ignore = get(duckdb_v2_result_drain, start_statement(connection, text));
 }
 
 std::vector<std::string> read_column_names(const owned_result& answer, bool keeps_equal_names) {
@@ -196,7 +116,7 @@ std::vector<std::string> split_script(duckdb_v2_connection_handle connection, st
 
 statement inspect_statement(duckdb_v2_connection_handle connection, catalog& tables, const std::string& text) {
   if (is_show_tables(tokenize(connection, text))) return {.text = list_tables_query(tables), .is_query = true};
-  return classify(connection, tables, text);
+  return classify(connection, text);
 }
 
 owned_result start_statement(duckdb_v2_connection_handle connection, const std::string& text) {

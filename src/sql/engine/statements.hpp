@@ -22,8 +22,10 @@ namespace moldau::sql::duck {
 
 /// Starts one statement. It runs while its chunks are fetched.
 [[nodiscard]] owned_result start_statement(duckdb_v2_connection_handle connection, const std::string& text);
-/// The first cell of a query's result.
-[[nodiscard]] connect::value query_text(duckdb_v2_connection_handle connection, const std::string& query);
+void execute_statement(duckdb_v2_connection_handle connection, const std::string& text);
+/// A cell of a query's first row.
+[[nodiscard]] connect::value query_text(duckdb_v2_connection_handle connection, const std::string& query,
+                                        std::size_t column = 0);
 /// The names are all different, unless `keeps_equal_names`.
 [[nodiscard]] std::vector<std::string> read_column_names(const owned_result& answer, bool keeps_equal_names = false);
 

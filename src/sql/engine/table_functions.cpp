@@ -64,7 +64,8 @@ using table_opener = std::shared_ptr<const table> (*)(table_context&, duckdb_v2_
 
 template <table_view View>
 std::shared_ptr<const table> open_topic(table_context& context, duckdb_v2_function_bind_info_handle info) {
-  return value_or_throw(context.tables->open(read_arguments(info, View)));
+  const table_request request = read_arguments(info, View);
+  return context.opened.emplace_back(request.name, value_or_throw(context.tables->open(request))).second;
 }
 
 /// `make_json_source` writes the call.
@@ -79,18 +80,21 @@ std::shared_ptr<const table> open_json(table_context& context, duckdb_v2_functio
   const std::string arguments = fmt::format("[{}]{}", fmt::join(paths, ", "), request["options"].text());
   std::shared_ptr<const table>& known = context.json_files[arguments];
   if (!known) known = open_json_files(context.instance, arguments, context.stop);
-  return known;
+  return context.opened.emplace_back("", known).second;
 }
 
 template <table_opener Open>
 void bind_table(duckdb_v2_function_bind_info_handle info, duckdb_v2_table_function_bind_info_handle out,
                 duckdb_v2_context_handle context, error_slot failed) {
   run_callback(duckdb_v2_function_bind_get_user_data, info, failed, [&](catalog&) {
-    const auto source = Open(load_state<table_context>(duckdb_v2_function_bind_get_user_data, info), info);
+    auto& tables = load_state<table_context>(duckdb_v2_function_bind_get_user_data, info);
+    const auto source = Open(tables, info);
     const auto factory = get(duckdb_v2_context_get_factory, context);
     for (const column& one : source->columns()) {
       call(duckdb_v2_table_function_bind_add_result_column, out, str(one.name), parse_type(factory, type_text(one)));
     }
+    if (tables.adds_star_probe && Open != &open_json)
+      call(duckdb_v2_table_function_bind_add_result_column, out, str(star_probe_name), parse_type(factory, "BIGINT"));
     call(duckdb_v2_table_function_bind_set_cardinality, out, source->estimate_rows(), false);
     store_state(duckdb_v2_function_bind_set_bind_data, info, bound_table{source});
   });
@@ -136,7 +140,9 @@ void read_chunk(duckdb_v2_table_function_exec_info_handle info, duckdb_v2_contex
 
 void resolve_file(duckdb_v2_replacement_scan_info_handle info, const std::string& path) {
   auto& context = load_state<table_context>(duckdb_v2_replacement_scan_get_user_data, info);
-  const auto query = make_file_query(context.file_connection, context.pipes, path);
+  if (!context.file_queries.contains(path))
+    context.file_queries.emplace(path, make_file_query(context.file_connection, context.pipes, path, context.warn));
+  const auto& query = context.file_queries.at(path);
   if (!query) return;
   call(duckdb_v2_replacement_scan_set_subquery, info, str(*query));
   const std::string name = path.substr(path.rfind('/') + 1);

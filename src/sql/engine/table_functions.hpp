@@ -1,15 +1,21 @@
 #pragma once
 
+#include <functional>
 #include <map>
 #include <mutex>
 #include <optional>
 #include <stop_token>
+#include <string>
+#include <utility>
+#include <vector>
 
 #include "sql/engine/api.hpp"
 #include "sql/engine/pipe_copies.hpp"
 #include "sql/table.hpp"
 
 namespace moldau::sql::duck {
+
+inline constexpr const char* star_probe_name = "moldau_star_probe";
 
 struct table_context {
   catalog* tables = nullptr;
@@ -24,6 +30,13 @@ struct table_context {
   std::mutex mutex = {};
   /// The first error of a table. DuckDB would lose its code, and put its own words before the message.
   std::optional<error> failure = {};
+  /// The queries that the running statement's file names stand for.
+  std::map<std::string, std::optional<std::string>> file_queries = {};
+  /// The tables that have been bound, with the catalog's name for them. A file has none.
+  std::vector<std::pair<std::string, std::shared_ptr<const table>>> opened = {};
+  /// Gives the catalog's tables a last column `star_probe_name`. Such a plan can't run.
+  bool adds_star_probe = false;
+  std::function<void(std::string_view)> warn = [](std::string_view) {};
 };
 
 /// Adds `topic`, `latest`, `tail` and `json_files`, and makes `FROM name` call `topic`. `context` must outlive the

@@ -1,0 +1,44 @@
+#pragma once
+
+#include <functional>
+#include <optional>
+#include <set>
+#include <span>
+#include <string>
+#include <string_view>
+
+#include "sql/engine.hpp"
+#include "sql/engine/planner.hpp"
+
+namespace moldau::sql::duck {
+
+/// Turns a statement into the SQL that runs. It is the statement's own text unless its plan needs a change.
+class statement_adapter {
+ public:
+  statement_adapter(duckdb_v2_connection_handle connection, table_context& context);
+
+  /// `sink` may be null. It chooses the columns if the statement is a query with a plan.
+  [[nodiscard]] std::string adapt(const std::string& text, const plan_request& request, result_sink* sink);
+  void require_macros() { planner_.require_macros(); }
+  /// Warns if a statement without a plan may have needed one. Call it after the statement has opened its tables.
+  void warn_of_unplanned_words();
+
+ private:
+  [[nodiscard]] std::optional<std::string> adapt_query(const std::string& text, const plan_request& request,
+                                                       result_sink* sink);
+  [[nodiscard]] std::string adapt_view(const std::string& text);
+  [[nodiscard]] std::string adapt_macro(const std::string& text);
+  [[nodiscard]] std::string adapt_parts(const std::string& text,
+                                        const std::function<std::string(const std::string&)>& adapt_part);
+  [[nodiscard]] std::string print(const std::string& text, const bound_plan& plan);
+  void mark_stars(const bound_plan& plan, std::span<column_origin> origins);
+  void note_unplanned(const std::string& text);
+
+  duckdb_v2_connection_handle connection_;
+  table_context& context_;
+  syntax_trees syntax_;
+  planner planner_;
+  std::set<std::string> unplanned_words_;
+};
+
+}  // namespace moldau::sql::duck

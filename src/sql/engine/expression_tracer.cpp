@@ -1,0 +1,303 @@
+#include "sql/engine/expression_tracer.hpp"
+
+#include <algorithm>
+#include <set>
+#include <utility>
+
+#include "base/assert.hpp"
+
+namespace moldau::sql::duck {
+namespace {
+
+using shared_type = std::shared_ptr<const column>;
+
+shared_type make_type(column type) {
+  return std::make_shared<const column>(std::move(type));
+}
+
+shared_type child_type(const traced_value& parent, std::size_t index) {
+  if (!parent.type || index >= parent.type->children.size()) return nullptr;
+  return {parent.type, &parent.type->children[index]};
+}
+
+/// Any kind without a rule of its own stands for an unknown type.
+column type_or_other(const traced_value& value) {
+  return value.type ? *value.type : column{.kind = type_kind::boolean};
+}
+
+shared_type read_cast_type(const tree& type) {
+  const std::string name = fold_case(type["type_name"].text());
+  if (name == "json") return make_type({.kind = type_kind::json});
+  const auto digits = type["children"].items();
+  if (name != "decimal" || digits.size() != 2) return nullptr;
+  const auto number = [](const tree& constant) { return std::stoi(std::string(constant["literal"]["text"].text())); };
+  return make_type({.kind = type_kind::decimal, .precision = number(digits[0]), .scale = number(digits[1])});
+}
+
+tree erase_loose_type(const tree& type) {
+  if (fold_case(type["type_name"].text()) != loose_text_type) return map_members(type, erase_loose_type);
+  return with(with(type, "type_name", "VARCHAR"), "qualified_name", tree::map({{"path", tree::array({"VARCHAR"})}}));
+}
+
+shared_type find_field_type(const traced_value& structure, std::string_view name) {
+  for (std::size_t i = 0; structure.is(type_kind::structure) && i < structure.type->children.size(); ++i) {
+    if (fold_case(structure.type->children[i].name) == fold_case(name)) return child_type(structure, i);
+  }
+  return nullptr;
+}
+
+/// Whether the function returns one of the values of its first argument, or some of its items.
+bool passes_first_argument(std::string_view name) {
+  static const std::set<std::string_view> names = {
+      "any_value", "arbitrary",     "arg_max",     "arg_max_null", "arg_min",    "arg_min_null", "argmax",
+      "argmin",    "array_slice",   "first",       "first_value",  "lag",        "last",         "last_value",
+      "lead",      "list_distinct", "list_filter", "list_reverse", "list_slice", "list_sort",    "max",
+      "max_by",    "min",           "min_by",      "mode",         "nth_value"};
+  return names.contains(name);
+}
+
+shared_type find_result_type(const tree& call, const std::vector<traced_value>& arguments) {
+  const std::string_view name = call["function_name"].text();
+  if (arguments.empty()) return nullptr;
+  const traced_value& first = arguments[0];
+  const auto list_of = [](const traced_value& item) {
+    return make_type({.kind = type_kind::list, .children = {type_or_other(item)}});
+  };
+  if (passes_first_argument(name)) {
+    const bool has_count = name == "max" || name == "min"
+                               ? arguments.size() == 2
+                               : arguments.size() == 3 && (name.starts_with("arg") || name.ends_with("_by"));
+    return has_count ? list_of(first) : first.type;
+  }
+  if (name == "greatest" || name == "least") return merge_values(arguments).type;
+  if (name == "list" || name == "array_agg") return list_of(first);
+  if (name == "list_value" || name == "unpivot_list") return list_of(merge_values(arguments));
+  if (first.is(type_kind::list) &&
+      (name == "array_extract" || name == "list_extract" || name == "list_element" || name == "unnest"))
+    return child_type(first, 0);
+  if (name == "map_extract_value") return child_type(first, 1);
+  if (name == "to_json" || name == "json") return make_type({.kind = type_kind::json});
+  if (name == "struct_pack") {
+    column out{.kind = type_kind::structure};
+    for (std::size_t i = 0; i < arguments.size(); ++i)
+      out.children.emplace_back(type_or_other(arguments[i])).name = call["arguments"].items()[i]["name"].text();
+    return make_type(std::move(out));
+  }
+  if (arguments.size() != 2) return nullptr;
+  if (name == "struct_extract" || name == "array_extract")
+    return find_field_type(first, string_literal(arguments[1].expression).text());
+  // A list of paths, or a path with a wildcard, gives a list.
+  if (arguments[1].is(type_kind::list) || string_literal(arguments[1].expression).text().contains('*')) return nullptr;
+  if (name == "->>" || name == "json_extract_string") return make_type({});
+  return name == "json_extract" || name == "->" ? make_type({.kind = type_kind::json}) : nullptr;
+}
+
+}  // namespace
+
+traced_value merge_values(const std::vector<traced_value>& values) {
+  traced_value out{.is_null = true};
+  for (const traced_value& value : values) {
+    if (!out.type || (value.type && out.has(text_content::words))) out.type = value.type;
+    out.is_null = out.is_null && value.is_null;
+    out.is_loose = out.is_loose || value.is_loose;
+    out.is_record_value = out.is_record_value || value.is_record_value;
+  }
+  return out;
+}
+
+void expression_tracer::define_column(std::string_view relation, std::string_view name, traced_value value) {
+  value.uncast = nullptr;
+  value.members.clear();
+  columns_[{std::string(relation), std::string(name)}] = std::move(value);
+}
+
+tree expression_tracer::choose(std::optional<tree> replacement, const tree& original) {
+  notes_.is_changed = notes_.is_changed || replacement;
+  return std::move(replacement).value_or(original);
+}
+
+tree expression_tracer::adapt(const tree& part) {
+  if (part.find("class") != nullptr) return trace(part).expression;
+  if (part.find("null_order") != nullptr) return adapt_order(part);
+  return map_members(part, [&](const tree& member) { return adapt(member); });
+}
+
+tree expression_tracer::adapt_order(const tree& order) {
+  const traced_value value = trace(order["expression"]);
+  return with(order, "expression", choose(rules_.sort_key(value), value.expression));
+}
+
+traced_value expression_tracer::trace(const tree& expression) {
+  const tree& alias = expression["alias"];
+  if (alias.text().empty()) return trace_unnamed(expression);
+  traced_value out = trace_unnamed(with(expression, "alias", ""));
+  out.expression = with(out.expression, "alias", alias);
+  return out;
+}
+
+traced_value expression_tracer::trace_unnamed(const tree& expression) {
+  const std::string_view kind = expression["class"].text();
+  if (kind == "COLUMN_REF") {
+    const auto path = expression["column_names"].items();
+    const auto found =
+        columns_.find({std::string(path.size() > 1 ? path[0].text() : ""), std::string(path.back().text())});
+    traced_value out = found == columns_.end() ? traced_value() : found->second;
+    out.expression = expression;
+    return out;
+  }
+  if (kind == "CONSTANT") {
+    const bool is_time = begins_with_time(string_literal(expression).text());
+    return {.expression = expression,
+            .type = is_time ? make_type({.content = text_content::times}) : nullptr,
+            .is_null = expression["literal"]["kind"].text() == "NULL_LITERAL"};
+  }
+  if (kind == "COLLATE") {
+    const traced_value operand = trace(expression["child"]);
+    // The plan sorts text and JSON as text with the collation C. Any other collation is the query's own.
+    if (fold_case(expression["collation"].text()) != "c") return {with(expression, "child", operand.expression)};
+    if (operand.uncast && operand.uncast->is(type_kind::json)) return *operand.uncast;
+    return {.expression = with(expression, "child", operand.expression), .type = operand.type};
+  }
+  if (kind == "CAST") return trace_cast(expression);
+  if (kind == "CASE") return trace_case(expression);
+  if (kind == "OPERATOR") return trace_operator(expression);
+  if (kind == "COMPARISON" || kind == "BETWEEN") return trace_comparison(expression);
+  if (kind == "FUNCTION" || kind == "WINDOW") return trace_function(expression);
+  // The binder has turned all subqueries into joins, but for those of a LIMIT.
+  if (kind == "SUBQUERY") return {expression};
+  return {map_members(expression, [&](const tree& member) { return adapt(member); })};
+}
+
+traced_value expression_tracer::trace_marker(const marker& found) {
+  if (found.name == loose_marker) {
+    const tree& cast = found.operand;
+    traced_value out = trace(cast["class"].text() == "CAST" ? cast["child"] : cast);
+    out.uncast = nullptr;
+    out.is_loose = true;
+    return out;
+  }
+  traced_value out = trace(found.operand);
+  // The marker stays, because the result may become a view, which is planned again.
+  out.expression = syntax_.make(make_marker(found.name, "$1"), {out.expression});
+  if (found.name == cast_marker) return {.expression = out.expression, .is_null = out.is_null};
+  out.type = make_type({.name = out.type ? out.type->name : "", .content = found.content});
+  return out;
+}
+
+traced_value expression_tracer::trace_case(const tree& expression) {
+  if (const marker found = read_marker(expression); !found.name.empty()) return trace_marker(found);
+  std::vector<traced_value> results = {trace(expression["else_expr"])};
+  const tree checks = map_members(expression["case_checks"], [&](const tree& check) {
+    const tree result = results.emplace_back(trace(check["then_expr"])).expression;
+    return with(with(check, "when_expr", adapt(check["when_expr"])), "then_expr", result);
+  });
+  traced_value out = merge_values(results);
+  out.expression = with(with(expression, "case_checks", checks), "else_expr", results[0].expression);
+  return out;
+}
+
+traced_value expression_tracer::trace_cast(const tree& cast) {
+  if (const std::string_view literal = string_literal(cast["child"]).text(); literal.starts_with(clock_prefix)) {
+    return {syntax_.make(std::string(literal.substr(clock_prefix.size())))};
+  }
+  const traced_value operand = trace(cast["child"]);
+  const std::string target = fold_case(cast["type_expr"]["type_name"].text());
+  const bool is_loose = target == loose_text_type;
+  const bool is_text = is_loose || target == "varchar";
+  const shared_type type = read_cast_type(cast["type_expr"]);
+  traced_value out{
+      .expression = with(with(cast, "child", operand.expression), "type_expr", erase_loose_type(cast["type_expr"])),
+      .type = type,
+      .is_null = operand.is_null,
+      .is_loose = is_loose};
+  if (read_marker(cast["child"]).name == cast_marker) return out;
+  // The plan also repeats a function's own type as a cast.
+  const bool keeps_type =
+      (is_text && (operand.is(type_kind::text) || operand.is_loose)) ||
+      (target == "json" && operand.is(type_kind::json)) || (target == "list" && operand.is(type_kind::list)) ||
+      (target == "struct" && operand.is(type_kind::structure)) || (target == "map" && operand.is(type_kind::map));
+  if (keeps_type) {
+    out.type = operand.type;
+    if (!type && is_text) out.origin = operand.origin;
+  } else if (!is_loose || !(operand.is_null || !string_literal(operand.expression).is_null())) {
+    out.uncast = std::make_shared<const traced_value>(operand);
+  }
+  out.members = operand.members;
+  out.is_record_value = operand.is_record_value && is_text;
+  if (is_loose && out.uncast) ++notes_.open_casts;
+  if (!operand.is_loose || is_text || operand.is_null) return out;
+  const bool has_numbers = operand.is(type_kind::text) && operand.type->content >= text_content::numbers;
+  if (!target.starts_with("timestamp") || has_numbers) ++notes_.open_casts;
+  out.expression = with(out.expression, "child", syntax_.make("as_time($1)", {operand.expression}));
+  return out;
+}
+
+traced_value expression_tracer::trace_operator(const tree& expression) {
+  std::vector<traced_value> operands;
+  const tree traced = with(expression, "children", map_members(expression["children"], [&](const tree& child) {
+                             return operands.emplace_back(trace(child)).expression;
+                           }));
+  const std::string_view operation = expression["type"].text();
+  if (operation == "OPERATOR_COALESCE" || operation == "OPERATOR_TRY") {
+    traced_value out = merge_values(operands);
+    out.expression = traced;
+    return out;
+  }
+  if (operation == "ARRAY_SLICE" && operands[0].is(type_kind::list))
+    return {.expression = traced, .type = operands[0].type};
+  if (operation != "COMPARE_IN" && operation != "COMPARE_NOT_IN") return {traced};
+  std::vector<tree> equalities;
+  bool is_needed = false;
+  for (const traced_value& item : std::span(operands).subspan(1)) {
+    const auto equality = rules_.compare("COMPARE_EQUAL", operands[0], item);
+    is_needed = is_needed || equality;
+    equalities.push_back(equality ? *equality : syntax_.make("$1 = $2", {operands[0].expression, item.expression}));
+  }
+  if (!is_needed) return {traced};
+  const tree any =
+      equalities.size() == 1 ? equalities[0] : with(syntax_.make("a OR b"), "children", tree::array(equalities));
+  return {choose(operation == "COMPARE_IN" ? any : syntax_.make("NOT $1", {any}), traced)};
+}
+
+traced_value expression_tracer::trace_comparison(const tree& expression) {
+  std::vector<traced_value> operands;
+  const tree traced =
+      map_members(expression, [&](const tree& one) { return operands.emplace_back(trace(one)).expression; });
+  if (operands.size() == 2)
+    return {choose(rules_.compare(expression["type"].text(), operands[0], operands[1]), traced)};
+  MOLDAU_ASSERT(operands.size() == 3);
+  const auto lower = rules_.compare("COMPARE_GREATERTHANOREQUALTO", operands[0], operands[1]);
+  const auto upper = rules_.compare("COMPARE_LESSTHANOREQUALTO", operands[0], operands[2]);
+  if (!lower && !upper) return {traced};
+  const tree& input = operands[0].expression;
+  return {choose(syntax_.make("$1 AND $2", {lower.value_or(syntax_.make("$1 >= $2", {input, operands[1].expression})),
+                                            upper.value_or(syntax_.make("$1 <= $2", {input, operands[2].expression}))}),
+                 traced)};
+}
+
+traced_value expression_tracer::trace_function(const tree& expression) {
+  std::vector<traced_value> arguments;
+  std::vector<tree> expressions;
+  for (const tree& argument : expression["arguments"].items()) {
+    const tree& given = argument["expression"];
+    if (const auto names = given["lhs"]["column_names"].items(); !names.empty() && !arguments.empty())
+      define_column("", names.back().text(), {.type = child_type(arguments[0], 0)});
+    traced_value& traced = arguments.emplace_back(trace(given));
+    traced.expression = expressions.emplace_back(choose(rules_.unquote(traced), traced.expression));
+  }
+  const tree bare = with(expression, "arguments", tree());
+  const tree call = with_arguments(
+      with(map_members(bare, [&](const tree& member) { return adapt(member); }), "arguments", expression["arguments"]),
+      expressions);
+  const std::string_view name = call["function_name"].text();
+  traced_value out{.expression = choose(rules_.call_function(call, arguments), call),
+                   .type = find_result_type(call, arguments)};
+  if (arguments.empty()) return out;
+  out.is_loose = arguments[0].is_loose && (passes_first_argument(name) || name == "greatest" || name == "least") &&
+                 !out.is(type_kind::list);
+  out.is_record_value = arguments[0].is_record_value && (name == "lower" || name == "upper");
+  if (name == "row") out.members = std::move(arguments);
+  return out;
+}
+
+}  // namespace moldau::sql::duck

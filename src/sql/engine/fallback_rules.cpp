@@ -1,0 +1,235 @@
+#include "sql/engine/fallback_rules.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <cctype>
+#include <set>
+
+namespace moldau::sql::duck {
+namespace {
+
+const traced_value& before_cast(const traced_value& value) {
+  return value.uncast ? *value.uncast : value;
+}
+
+std::string cast_target(const traced_value& value) {
+  return value.uncast ? fold_case(value.expression["type_expr"]["type_name"].text()) : "";
+}
+
+bool is_time_type(std::string_view name) {
+  return name == "date" || name == "timestamp" || name == "timestamptz";
+}
+
+bool may_be_times(const traced_value& value) {
+  return value.has(text_content::times) || value.has(text_content::unknown);
+}
+
+tree with_function(const tree& call, const std::string& name) {
+  return with(with(call, "function_name", name), "qualified_name",
+              tree::map({{"path", tree::array({"system", "main", name})}}));
+}
+
+}  // namespace
+
+tree with_arguments(const tree& call, const std::vector<tree>& arguments) {
+  const auto earlier = call["arguments"].items();
+  std::vector<tree> items;
+  for (const tree& argument : arguments) {
+    const tree name = items.size() < earlier.size() ? earlier[items.size()]["name"] : tree("");
+    items.push_back(tree::map({{"name", name}, {"expression", argument}}));
+  }
+  return with(call, "arguments", tree::array(items));
+}
+
+void fallback_rules::warn_of_numbers(const traced_value& value) {
+  if (!value.is(type_kind::text) || value.type->content < text_content::numbers) return;
+  const std::string name = quote_name(value.type->name);
+  std::string number = name;
+  if (value.has(text_content::grouped_numbers)) number = fmt::format("translate({}, ',$€£', '')", name);
+  if (value.has(text_content::comma_numbers)) number = fmt::format("translate({}, ',.$€£', '.')", name);
+  notes_.warnings.insert(fmt::format(
+      "{0} is text, so the query ranks it by the alphabet, although most of its values are numbers\n  write "
+      "TRY_CAST({1} AS DOUBLE) to rank the numbers, or {0}::VARCHAR to keep this order",
+      name, number));
+}
+
+std::optional<tree> fallback_rules::sort_key(const traced_value& value) {
+  warn_of_numbers(value);
+  if (may_be_times(value)) return syntax_.make("moldau_time_key($1)", {value.expression});
+  if (value.is(type_kind::json)) return syntax_.make("moldau_scalar_key(moldau_json_text($1))", {value.expression});
+  std::vector<tree> keys;
+  bool is_needed = false;
+  for (const traced_value& member : value.members) {
+    const auto key = sort_key(member);
+    is_needed = is_needed || key;
+    keys.push_back(key.value_or(member.expression));
+  }
+  return is_needed ? std::optional(with_arguments(syntax_.make("row(1)"), keys)) : std::nullopt;
+}
+
+fallback_rules::operands fallback_rules::compare_json(const traced_value& json, const traced_value& other,
+                                                      bool is_order) {
+  const traced_value& plain = before_cast(json);
+  if (!plain.is(type_kind::json) || other.is_null) return std::nullopt;
+  const tree text = syntax_.make("moldau_json_text($1)", {plain.expression});
+  const auto key = [&](const tree& of) { return syntax_.make("moldau_scalar_key($1::VARCHAR)", {of}); };
+  if (const std::string target = cast_target(json); !target.empty()) {
+    if (is_order && is_time_type(target)) return std::pair(syntax_.make("as_time($1)", {text}), other.expression);
+    // The binder's cast would round 5.4 to 5. Only a number can be less or greater than a number.
+    if (!target.ends_with("int") && target != "integer" && target != "decimal") return std::nullopt;
+    const tree number = is_order ? syntax_.make("CASE WHEN $1::DOUBLE IS NOT NULL THEN $1 END", {text}) : text;
+    return std::pair(key(number), key(other.expression));
+  }
+  const traced_value& given = before_cast(other);
+  // A literal with JSON's own quotes or brackets means JSON.
+  const tree& literal = string_literal(given.expression);
+  if (literal.text().find_first_of("\"[{") == 0) return std::nullopt;
+  if (is_order && given.is(type_kind::json))
+    return std::pair(key(text), key(syntax_.make("moldau_json_text($1)", {given.expression})));
+  if (is_order && (given.is(type_kind::text) || !literal.is_null())) return std::pair(key(text), key(given.expression));
+  return std::pair(syntax_.make("moldau_json_operand($1, $2)", {plain.expression, given.expression}),
+                   syntax_.make("moldau_json_operand($2, $1)", {plain.expression, given.expression}));
+}
+
+fallback_rules::operands fallback_rules::compare_text(const traced_value& text, const traced_value& other,
+                                                      bool is_order) {
+  if (text.is_loose && other.is_loose && other.uncast) {
+    --notes_.open_casts;
+    const tree& given = other.uncast->expression;
+    return std::pair(syntax_.make("moldau_text_operand($1, $2)", {text.expression, given}), given);
+  }
+  // A date is its midnight, but the binder would cut the text to its date.
+  if (is_order && cast_target(text) == "date" && text.uncast->is_loose) {
+    --notes_.open_casts;
+    return std::pair(syntax_.make("as_time($1)", {text.uncast->expression}), other.expression);
+  }
+  if (!is_order || !text.is(type_kind::text) || !string_literal(text.expression).is_null()) return std::nullopt;
+  warn_of_numbers(text);
+  const std::string_view literal = string_literal(other.expression).text();
+  const auto both = [&](const std::string& pattern) {
+    return std::pair(syntax_.make(pattern, {text.expression}), syntax_.make(pattern, {other.expression}));
+  };
+  if (begins_with_time(literal)) return both("as_time($1)");
+  if (!may_be_times(text) || (!begins_with_date(literal) && !other.is(type_kind::text))) return std::nullopt;
+  // An empty text is a missing time.
+  if (text.has(text_content::times) || other.has(text_content::times) || !literal.empty())
+    return both("nullif(moldau_time_key($1), '')");
+  return both("moldau_time_key($1)");
+}
+
+std::optional<tree> fallback_rules::compare(std::string_view operation, const traced_value& left,
+                                            const traced_value& right) {
+  const bool is_order = operation.contains("THAN");
+  const auto make = [&](const tree& first, const tree& second) {
+    return with(syntax_.make("$1 = $2", {first, second}), "type", operation);
+  };
+  for (const auto rule : {&fallback_rules::compare_json, &fallback_rules::compare_text}) {
+    if (const auto found = (this->*rule)(left, right, is_order)) return make(found->first, found->second);
+    if (const auto found = (this->*rule)(right, left, is_order)) return make(found->second, found->first);
+  }
+  return std::nullopt;
+}
+
+std::optional<tree> fallback_rules::unquote(const traced_value& argument) {
+  if (cast_target(argument) != "varchar" || !argument.uncast->is(type_kind::json)) return std::nullopt;
+  return syntax_.make("moldau_json_text($1)", {argument.uncast->expression});
+}
+
+/// `max(x)` and `max(x, n)`. The text itself decides between two spellings of one value.
+std::optional<tree> fallback_rules::find_extreme(const tree& call, const std::vector<traced_value>& arguments) {
+  const auto key = sort_key(arguments[0]);
+  if (!key) return std::nullopt;
+  const tree& value = arguments[0].expression;
+  std::vector<tree> changed = {value, syntax_.make("CASE WHEN $1 IS NOT NULL THEN {k: $2, v: $1} END", {value, *key})};
+  if (arguments[0].is(type_kind::text)) changed[1] = syntax_.make("$2 || chr(1) || $1", {value, *key});
+  if (arguments.size() > 1) changed.push_back(arguments[1].expression);
+  return with_arguments(with_function(call, fmt::format("arg_{}", call["function_name"].text())), changed);
+}
+
+/// `greatest` and `least`.
+std::optional<tree> fallback_rules::choose_extreme(const tree& call, const std::vector<traced_value>& arguments) {
+  traced_value any = merge_values(arguments);
+  std::vector<tree> values;
+  std::vector<tree> keys;
+  for (const traced_value& argument : arguments) {
+    any.expression = values.emplace_back(argument.expression);
+    const auto key = sort_key(any);
+    if (!key) return std::nullopt;
+    keys.push_back(*key);
+  }
+  const tree list = syntax_.make("list_value(1)");
+  return syntax_.make("list_extract($1, list_position($2, $3))",
+                      {with_arguments(list, values), with_arguments(list, keys), with_arguments(call, keys)});
+}
+
+/// Writers of JSON escape different letters, and put spaces in different places. So a search also tries other forms.
+std::optional<tree> fallback_rules::search_words(const tree& call, const std::vector<traced_value>& arguments) {
+  const tree& pattern = string_literal(arguments[1].expression);
+  const auto is_plain = [](unsigned char letter) {
+    return letter < 0x80 && (std::isalnum(letter) != 0 || std::string_view("% -").contains(static_cast<char>(letter)));
+  };
+  if (!pattern.is_null() && std::ranges::all_of(pattern.text(), is_plain)) return std::nullopt;
+  std::vector<tree> given;
+  given.reserve(arguments.size());
+  for (const traced_value& argument : arguments) given.push_back(argument.expression);
+  const tree subject = given[0];
+  const bool changes_case = subject["function_name"].text() == "lower" || subject["function_name"].text() == "upper";
+  const tree value = changes_case ? subject["arguments"].items()[0]["expression"] : subject;
+  std::vector<std::string> forms = {"moldau_unescaped($1)"};
+  if (pattern.text().contains("\":"))
+    forms.emplace_back(pattern.text().contains("\": ") ? "moldau_indented($1)" : "moldau_compact($1)");
+  const std::string_view name = call["function_name"].text();
+  const bool is_negated = name.starts_with('!') || name.starts_with("not_");
+  tree out = call;
+  for (const std::string& form : forms) {
+    given[0] = syntax_.make(form, {value});
+    if (changes_case) given[0] = with_arguments(subject, {given[0]});
+    out = syntax_.make(is_negated ? "$1 AND coalesce($2, true)" : "$1 OR coalesce($2, false)",
+                       {out, with_arguments(call, given)});
+  }
+  return out;
+}
+
+std::optional<tree> fallback_rules::call_function(const tree& call, const std::vector<traced_value>& arguments) {
+  static const std::set<std::string_view> searches = {"~~",
+                                                      "~~*",
+                                                      "!~~",
+                                                      "!~~*",
+                                                      "~~~",
+                                                      "like_escape",
+                                                      "ilike_escape",
+                                                      "not_like_escape",
+                                                      "not_ilike_escape",
+                                                      "contains",
+                                                      "regexp_matches",
+                                                      "regexp_full_match"};
+  static const std::set<std::string_view> rankings = {
+      "median", "quantile", "quantile_disc", "list_sort", "array_sort", "list_reverse_sort", "array_reverse_sort"};
+  const std::string_view name = call["function_name"].text();
+  if (arguments.empty()) return std::nullopt;
+  const traced_value& first = arguments[0];
+  if (name == "max" || name == "min") return find_extreme(call, arguments);
+  if (name == "greatest" || name == "least") return choose_extreme(call, arguments);
+  if (searches.contains(name) && first.is_record_value) return search_words(call, arguments);
+  if ((name == "median" || name == "quantile_cont" || name == "mad") && first.is(type_kind::decimal))
+    notes_.cut_decimals.emplace(first.type->precision, first.type->scale);
+  const std::string_view aggregate = arguments.size() > 1 ? string_literal(arguments[1].expression).text() : "";
+  if (rankings.contains(name) || (name.starts_with("list_aggr") && (aggregate == "max" || aggregate == "min"))) {
+    traced_value item = first;
+    if (first.is(type_kind::list)) item.type = {first.type, first.type->children.data()};
+    warn_of_numbers(item);
+    if (item.has(text_content::times))
+      notes_.warnings.insert(
+          fmt::format("{} ranks times in text by the alphabet; cast them to TIMESTAMPTZ first", name));
+  }
+  const bool ranks_second =
+      name.starts_with("arg_m") || name.starts_with("argm") || name == "max_by" || name == "min_by";
+  const auto key = ranks_second && arguments.size() > 1 ? sort_key(arguments[1]) : std::nullopt;
+  if (!key) return std::nullopt;
+  std::vector<tree> changed = {first.expression, *key};
+  if (arguments.size() > 2) changed.push_back(arguments[2].expression);
+  return with_arguments(call, changed);
+}
+
+}  // namespace moldau::sql::duck

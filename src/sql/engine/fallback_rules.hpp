@@ -1,0 +1,44 @@
+#pragma once
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "sql/engine/traced_value.hpp"
+
+namespace moldau::sql::duck {
+
+/// Makes operations on text and JSON follow the values' meaning: times as times, and JSON's scalars without their
+/// quotes. Each function returns the expression that takes the operation's place, or nothing if that is right as it is.
+/// No rule changes an expression's type.
+class fallback_rules {
+ public:
+  fallback_rules(syntax_trees& syntax, plan_notes& notes) : syntax_(syntax), notes_(notes) {}
+
+  /// `operation` is DuckDB's name, such as `COMPARE_LESSTHAN`.
+  [[nodiscard]] std::optional<tree> compare(std::string_view operation, const traced_value& left,
+                                            const traced_value& right);
+  [[nodiscard]] std::optional<tree> sort_key(const traced_value& value);
+  /// `call` has the arguments' expressions already.
+  [[nodiscard]] std::optional<tree> call_function(const tree& call, const std::vector<traced_value>& arguments);
+  /// The text of JSON that a function takes as text.
+  [[nodiscard]] std::optional<tree> unquote(const traced_value& argument);
+
+ private:
+  using operands = std::optional<std::pair<tree, tree>>;
+
+  [[nodiscard]] operands compare_json(const traced_value& json, const traced_value& other, bool is_order);
+  [[nodiscard]] operands compare_text(const traced_value& text, const traced_value& other, bool is_order);
+  [[nodiscard]] std::optional<tree> find_extreme(const tree& call, const std::vector<traced_value>& arguments);
+  [[nodiscard]] std::optional<tree> choose_extreme(const tree& call, const std::vector<traced_value>& arguments);
+  [[nodiscard]] std::optional<tree> search_words(const tree& call, const std::vector<traced_value>& arguments);
+  void warn_of_numbers(const traced_value& value);
+
+  syntax_trees& syntax_;
+  plan_notes& notes_;
+};
+
+/// A call with other arguments.
+[[nodiscard]] tree with_arguments(const tree& call, const std::vector<tree>& arguments);
+
+}  // namespace moldau::sql::duck

@@ -1,0 +1,203 @@
+#include "sql/engine/planner.hpp"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <utility>
+
+#include "sql/engine/expression_tracer.hpp"
+#include "sql/engine/macros.hpp"
+#include "sql/engine/statements.hpp"
+
+namespace moldau::sql::duck {
+namespace {
+
+constexpr std::string_view clock_schema = "memory.moldau_clock";
+
+using owned_schema = owned<duckdb_v2_schema_handle, duckdb_v2_schema_destroy>;
+
+owned_schema bind_statement(duckdb_v2_connection_handle connection, const std::string& text) {
+  duckdb_v2_schema_handle columns = nullptr;
+  call(duckdb_v2_statement_bind, connection, parse_statement(connection, text), &columns, nullptr);
+  return owned_schema(columns);
+}
+
+/// Only as much of the type as `traced_value` needs.
+column to_traced_column(std::string_view name, duckdb_v2_logical_type_handle type) {
+  column out{.name = std::string(name), .kind = type_kind::boolean};
+  const auto id = get(duckdb_v2_logical_type_get_id, type);
+  if (id == DUCKDB_V2_LOGICAL_TYPE_ID_VARCHAR) out.kind = type_kind::text;
+  if (view(get(duckdb_v2_logical_type_get_name, type)) == "JSON") out.kind = type_kind::json;
+  if (id == DUCKDB_V2_LOGICAL_TYPE_ID_LIST) out.kind = type_kind::list;
+  if (id == DUCKDB_V2_LOGICAL_TYPE_ID_MAP) out.kind = type_kind::map;
+  if (id == DUCKDB_V2_LOGICAL_TYPE_ID_STRUCT) out.kind = type_kind::structure;
+  if (id == DUCKDB_V2_LOGICAL_TYPE_ID_DECIMAL) out.kind = type_kind::decimal;
+  for (std::size_t i = 0; out.kind >= type_kind::decimal && i < get(duckdb_v2_logical_type_get_param_count, type);
+       ++i) {
+    duckdb_v2_str field{};
+    const owned_value parameter(get(duckdb_v2_logical_type_get_param, type, i, &field));
+    if (out.kind == type_kind::decimal) {
+      (i == 0 ? out.precision : out.scale) = get(duckdb_v2_value_get_utinyint, parameter);
+    } else {
+      out.children.push_back(to_traced_column(view(field), owned_type(get(duckdb_v2_value_get_type, parameter))));
+    }
+  }
+  return out;
+}
+
+/// A batch has no table that `EXPLAIN` could name.
+std::string define_batch(std::span<const column> batch) {
+  std::vector<std::string> items;
+  for (const column& input : batch)
+    items.push_back(fmt::format("NULL::{} AS col{}", type_text(input), items.size() + 1));
+  return fmt::format("WITH {} AS MATERIALIZED (SELECT {}) ", prepared_query::table_name, fmt::join(items, ", "));
+}
+
+}  // namespace
+
+planner::planner(duckdb_v2_connection_handle connection, table_context& context, syntax_trees& syntax)
+    : connection_(connection), context_(context), syntax_(syntax) {
+  register_loose_text(connection_);
+}
+
+void planner::require_macros() {
+  if (!has_macros_) define_macros(connection_);
+  has_macros_ = true;
+}
+
+void planner::define_clocks() {
+  execute_statement(connection_, fmt::format("CREATE SCHEMA IF NOT EXISTS {}", clock_schema));
+  for (const auto& [name, type] :
+       std::initializer_list<std::pair<const char*, const char*>>{{"now", "TIMESTAMPTZ"},
+                                                                  {"get_current_timestamp", "TIMESTAMPTZ"},
+                                                                  {"transaction_timestamp", "TIMESTAMPTZ"},
+                                                                  {"current_localtimestamp", "TIMESTAMP"},
+                                                                  {"current_date", "DATE"},
+                                                                  {"today", "DATE"},
+                                                                  {"get_current_time", "TIMETZ"},
+                                                                  {"current_localtime", "TIME"}}) {
+    execute_statement(connection_, fmt::format("CREATE OR REPLACE MACRO {0}.{1}() AS '{2}{1}()'::{3}", clock_schema,
+                                               name, clock_prefix, type));
+  }
+}
+
+void planner::set_search_path(std::string_view path) {
+  execute_statement(connection_, "SET search_path = " + quote_text(path));
+}
+
+/// A `SET` would fail in a transaction that an error has aborted.
+void planner::enable_optimizer(bool is_enabled) {
+  call(duckdb_v2_config_set_option_text, get(duckdb_v2_connection_get_config, connection_), str("enable_optimizer"),
+       str(is_enabled ? "true" : "false"), DUCKDB_V2_SETTING_SCOPE_SESSION);
+}
+
+bool planner::succeeds(const std::function<void()>& attempt) {
+  const auto done = catch_errors(attempt);
+  const std::scoped_lock lock(context_.mutex);
+  if (!done && (context_.failure || done.error().code == errc::cancelled)) throw error(done.error());
+  return done.has_value();
+}
+
+bool planner::binds(const std::string& text) {
+  return succeeds([&] { bind_statement(connection_, text); });
+}
+
+std::optional<std::string> planner::explain(const std::string& text, const plan_request& request) {
+  std::string path;
+  if (request.keeps_clock) {
+    if (!has_clocks_) define_clocks();
+    has_clocks_ = true;
+    path = query_text(connection_, "SELECT current_setting('search_path')").text();
+    set_search_path(fmt::format("{},{}", path.empty() ? "memory.main" : path, clock_schema));
+  }
+  // The optimizer would draw conclusions from today's rows.
+  enable_optimizer(false);
+  std::string out;
+  const auto done = catch_errors([&] {
+    out =
+        query_text(connection_, "EXPLAIN (SQL) " + (request.batch.empty() ? "" : define_batch(request.batch)) + text, 1)
+            .text();
+  });
+  enable_optimizer(true);
+  if (request.keeps_clock) set_search_path(path);
+  return succeeds([&] { value_or_throw(done); }) ? std::optional(out) : std::nullopt;
+}
+
+scanned_table planner::describe(const tree& query) {
+  context_.opened.clear();
+  std::optional<owned_schema> schema;
+  // A function whose arguments are columns can't be bound alone.
+  if (!succeeds([&] { schema.emplace(bind_statement(connection_, syntax_.print_query(query))); })) return {};
+  if (context_.opened.size() == 1) {
+    const auto& [name, source] = context_.opened.front();
+    scanned_table out{source->columns(), name};
+    if (context_.adds_star_probe && !name.empty()) out.columns.push_back({.name = star_probe_name});
+    return out;
+  }
+  const std::string_view function = query["from_table"]["function"]["function_name"].text();
+  const bool holds_data = function.empty() || function.starts_with("read_") || function.ends_with("_scan");
+  scanned_table out;
+  for (std::size_t i = 0; i < get(duckdb_v2_schema_get_count, *schema); ++i) {
+    duckdb_v2_str name{};
+    const auto type = get(duckdb_v2_schema_get_field, *schema, i, &name);
+    out.columns.push_back(to_traced_column(view(name), type));
+    if (!holds_data) out.columns.back().content = text_content::words;
+  }
+  return out;
+}
+
+traced_plan planner::trace(const tree& printed, std::span<const column> batch, bool adds_records) {
+  return trace_plan(
+      syntax_, printed,
+      {.describe = [&](const tree& query) { return describe(query); }, .batch = batch, .adds_records = adds_records});
+}
+
+std::optional<bound_plan> planner::plan_marked(std::string text, const plan_request& request) {
+  const auto explained = explain(text, request);
+  const tree printed = explained ? syntax_.parse_query(*explained) : tree();
+  if (printed.is_null()) return std::nullopt;
+  traced_plan traced = trace(printed, request.batch, false);
+  if (traced.notes.open_casts != 0) return std::nullopt;
+  return bound_plan{std::move(text), printed, std::move(traced)};
+}
+
+std::optional<bound_plan> planner::plan(const std::string& text, const plan_request& request) {
+  const tree query = syntax_.parse_query(text);
+  if (query.is_null()) return std::nullopt;
+  marking wanted;
+  const auto attempt = [&] { return plan_marked(syntax_.print_query(mark_query(syntax_, query, wanted)), request); };
+  std::optional<bound_plan> out = request.marks_casts && contains_class(query, "CAST") ? attempt() : std::nullopt;
+  // A marker can't stand everywhere, such as around `unnest`.
+  if (!out) out = plan_marked(text, request);
+  if (!out) {
+    require_macros();
+    wanted.loosens_text = true;
+    out = attempt();
+  }
+  if (out && !out->traced.notes.cut_decimals.empty()) {
+    wanted.widened = out->traced.notes.cut_decimals;
+    if (auto widened = attempt()) out = std::move(widened);
+  }
+  if (out && out->traced.notes.is_changed) require_macros();
+  if (out) out->is_rebound = wanted.loosens_text || !wanted.widened.empty();
+  return out;
+}
+
+traced_plan planner::trace_with_records(const bound_plan& of) {
+  return trace(of.printed, {}, true);
+}
+
+std::optional<std::set<std::string>> planner::find_stars(const bound_plan& of) {
+  // The plan has no stars any more. But only a star passes on a column that the query doesn't know.
+  context_.adds_star_probe = true;
+  const auto probed = plan_marked(of.marked_text, {});
+  context_.adds_star_probe = false;
+  if (!probed) return std::nullopt;
+  std::set<std::string> out;
+  for (const traced_value& one : probed->traced.columns) {
+    if (one.origin && one.origin->name == star_probe_name) out.insert(one.origin->source);
+  }
+  return out;
+}
+
+}  // namespace moldau::sql::duck

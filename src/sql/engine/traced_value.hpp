@@ -1,0 +1,56 @@
+#pragma once
+
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "sql/column.hpp"
+#include "sql/engine/markers.hpp"
+
+namespace moldau::sql::duck {
+
+/// A column of a table or a file.
+struct table_column {
+  /// See `column_origin`.
+  std::string source;
+  std::string table_name;
+  std::shared_ptr<const std::vector<column>> columns;
+  std::string name;
+  bool is_in_catalog = false;
+};
+
+/// An expression of a bound plan after its adaptation, with the facts that the plan's SQL leaves out.
+struct traced_value {
+  tree expression = {};
+  /// Only for text, JSON, decimals and the nested types, and only if it is known.
+  std::shared_ptr<const column> type = {};
+  /// Set if the value is that column's, unchanged.
+  std::optional<table_column> origin = {};
+  bool is_null = false;
+  bool is_loose = false;
+  /// Whether it is a record's `_value`, perhaps in upper or lower case.
+  bool is_record_value = false;
+  /// The operand of a cast that the binder has added, and that changes the type.
+  std::shared_ptr<const traced_value> uncast = {};
+  /// The members of a row, such as `(created, id)`.
+  std::vector<traced_value> members = {};
+
+  [[nodiscard]] bool is(type_kind kind) const { return type && type->kind == kind; }
+  [[nodiscard]] bool has(text_content content) const { return is(type_kind::text) && type->content == content; }
+};
+
+/// The findings of one pass over a plan.
+struct plan_notes {
+  bool is_changed = false;
+  /// The casts of loose text that no rule has made right. The query must then fail as it would without loose text.
+  int open_casts = 0;
+  decimal_types cut_decimals = {};
+  std::set<std::string> warnings = {};
+};
+
+/// The type of a value that is one of these, as in a `CASE` or a union.
+[[nodiscard]] traced_value merge_values(const std::vector<traced_value>& values);
+
+}  // namespace moldau::sql::duck

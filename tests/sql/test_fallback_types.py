@@ -1,0 +1,230 @@
+"""Times and numbers in text, scalars in JSON, and untidy files. test_spellings.py varies the queries."""
+
+import json
+import re
+from decimal import Decimal
+
+from sql_cases import SqlTest, parse_lines, plain_duckdb
+from testbed.tool import run
+
+EARLY, LATE = "2020-01-31T07:00:00+03:00", "2020-01-31 05:00:00Z"
+SALES = "id,name,amount,day\n1,Anna,12.50,2026-01-31\n2,Bob,7.25,2026-02-14\n3,Cyril,1300.00,2026-03-25\n"
+
+
+class FallbackTypes(SqlTest):
+    @classmethod
+    def setUpClass(cls):
+        super().setUpClass()
+        cls().send(
+            "events",
+            [json.dumps({"id": number, "created": time, "kind": "a"}) for number, time in enumerate([LATE, EARLY, None])],
+        )
+
+    def test_times_keep_their_text_and_columns_their_names(self):
+        out = self.sql("--output", "json", "SELECT min(created), max(hour(created)), count(id::INT) FROM events")[0]
+        self.assertEqual(
+            parse_lines(out), [{"min(created)": EARLY, 'max("hour"(created))': 5, "count(CAST(id AS INTEGER))": 3}]
+        )
+        self.assertEqual(
+            self.rows(f"""
+            SELECT id FROM events WHERE created = '2020-01-31T05:00:00Z';
+            SELECT id FROM events WHERE created = '{LATE}' AND created < now();
+            SELECT created FROM events ORDER BY 1;
+            SELECT max(created::VARCHAR) FROM events"""),
+            [(0,), (EARLY,), (LATE,), (None,), (EARLY,)],
+        )
+
+    def test_text_works_wherever_a_time_is_expected(self):
+        self.assertEqual(
+            self.rows("""BEGIN; CREATE TABLE gone AS SELECT hour(created) FROM events; ROLLBACK; BEGIN;
+            SELECT strftime(created, '%H'), created - INTERVAL 1 HOUR, created > DATE '2020-01-31',
+                to_json(created) > DATE '2020-01-31' FROM events WHERE id = 1;
+            SELECT value FROM (UNPIVOT (SELECT created FROM events) ON created) ORDER BY 1; COMMIT"""),
+            [("04", "2020-01-31T03:00:00Z", True, True), (EARLY,), (LATE,)],
+        )
+
+    def test_nanoseconds_decide_an_order(self):
+        times = ["2020-01-31T06:00:00.0000009+01:00", "2020-01-31T05:00:00.000000911Z", "2020-01-31T04:00:00.000001-01:00"]
+        self.send("nanos", [json.dumps({"t": time}) for time in reversed(times)])
+        self.assertEqual(self.rows("SELECT list(t ORDER BY t) FROM nanos"), [(times,)])
+
+    def test_a_time_does_not_make_other_text_a_number(self):
+        self.assertIn("cast", self.refusal("FROM events WHERE created < now() AND kind > 1"))
+        self.assertIn("strptime", self.refusal("SELECT hour(kind) FROM events"))
+
+    def test_the_queries_within_other_statements_follow_the_same_rules(self):
+        latest = "SELECT max(created) AS t FROM events"
+        self.assertEqual(
+            self.rows(f"""
+            CREATE TABLE made AS {latest}; INSERT INTO made {latest}; FROM made;
+            COPY ({latest}) TO 'latest.csv'; FROM 'latest.csv';
+            SET VARIABLE t = ({latest}); SELECT getvariable('t');
+            CREATE TABLE kept AS FROM events; DELETE FROM kept WHERE created < '2020-01-31 04:30';
+            SELECT min(created) FROM kept;
+            INSERT INTO kept FROM events WHERE id = 1; UPDATE kept SET id = 9 WHERE created > '2020-01-31 04:30';
+            SELECT created FROM kept WHERE id = 9;
+            CREATE MACRO old(age) AS TABLE SELECT max(created) FROM events WHERE created < now() - age;
+            FROM old(INTERVAL 1 DAY);
+            SELECT a FROM (PIVOT events ON kind IN ('a') USING max(created) GROUP BY kind)"""),
+            [(LATE,)] * 8,
+        )
+        self.assertEqual(
+            self.rows("PIVOT (FROM events WHERE created > '2020-01-31 04:30') ON kind USING sum(id) GROUP BY kind"),
+            [("a", 0)],
+        )
+        self.assertIn('"created" as plain text', self.sql("PIVOT events ON kind USING max(created) GROUP BY id")[1])
+
+    def test_a_view_keeps_its_clock_and_finds_its_columns_by_name(self):
+        view = """CREATE VIEW v AS SELECT hour(created) AS h FROM events
+                  WHERE created < ago(INTERVAL 1 DAY) AND year(now()) > id"""
+        definition, *rows = self.rows(f"{view}; SELECT sql FROM duckdb_views() WHERE view_name = 'v'; FROM v")
+        self.assertEqual(rows, [(5,), (4,)])
+        for word in ("now()", "get_current_timestamp()", "t.created"):
+            self.assertIn(word, definition[0])
+
+    def test_json_scalars_join_and_match_by_their_value(self):
+        self.send("orders", [json.dumps({"customer": one}) for one in (123, "124", 124, "n/a", {"id": 1}, 2**63 - 2)])
+        self.send("customers", ['{"id": "124"}'])
+        for condition, count in (
+            ("customer = 124", 2),
+            (f"customer = {2**63 - 1}", 0),
+            ("customer NOT IN ('124', 'n/a')", 3),
+            ("""customer = '"124"'""", 1),
+            ("""customer = '{"id":1}'""", 1),
+            ("""customer::VARCHAR LIKE '"%'""", 2),
+            ("customer.id = 1", 1),
+            ("EXISTS (FROM customers WHERE id = customer)", 2),
+            ("customer IN (SELECT id FROM customers)", 2),
+        ):
+            with self.subTest(condition):
+                self.assertEqual(self.rows(f"SELECT count(*) FROM orders WHERE {condition}"), [(count,)])
+        self.assertEqual(
+            self.rows("SELECT customer FROM orders JOIN customers ON customer = id ORDER BY orders._offset"),
+            [("124",), (124,)],
+        )
+
+    def test_json_keeps_its_type_and_its_casts_beside_times_and_in_views(self):
+        self.send("mixed", [json.dumps({"created": LATE, "code": code, "n": 9}) for code in ("10", 9.5, {"at": EARLY})])
+        self.assertEqual(
+            self.rows("""
+            CREATE VIEW quoted AS FROM mixed WHERE code::VARCHAR LIKE '"%'; SELECT code FROM quoted;
+            CREATE VIEW hours AS SELECT code, hour(created) AS h FROM mixed WHERE code = '10' AND n < 10;
+            SELECT code FROM hours;
+            SELECT list(code) FROM mixed WHERE created < now() AND code.at < now() AND n > _offset"""),
+            [("10",), ("10",), ([{"at": EARLY}],)],
+        )
+
+    def test_percentiles_keep_their_digits(self):
+        self.send("prices", ['{"price": 1.25}', '{"price": 1.26}'])
+        self.assertEqual(
+            self.rows("""
+            CREATE VIEW middle AS SELECT median(price) AS m FROM prices; SELECT m, m > 1.25, round(m, 2) FROM middle;
+            SELECT quantile_cont(price, [0.3, 0.99]), mad(price), median(_offset) FROM prices"""),
+            [
+                (Decimal("1.255"), True, Decimal("1.26")),
+                ([Decimal("1.253"), Decimal("1.2599")], Decimal("0.005"), Decimal("0.5")),
+            ],
+        )
+
+    def test_numbers_in_text_are_ranked_with_a_warning_whose_remedies_work(self):
+        for name, amounts in (
+            ("missing", ["7.25", "NA", "1300.00"]),
+            ("grouped", ["7.25", "$1,300.00"]),
+            ("commas", ["7,25", "1.300,00"]),
+        ):
+            (self.folder / f"{name}.csv").write_text("id;amount\n" + "".join(f"a;{amount}\n" for amount in amounts))
+            self.send(name, [json.dumps({"amount": amount}) for amount in amounts])
+            for source in (name, f"'{name}.csv'", f"read_csv('{name}.csv')"):
+                err = self.sql(f"SELECT max(amount) FROM {source}")[1]
+                number, text = re.search("write (.*) to rank the numbers, or (.*) to keep", err).groups()
+                self.assertEqual(
+                    self.rows(
+                        f"SELECT max({number}), max({text}) FROM {source}; SELECT {number} AS n, 0 FROM {source} "
+                        "ORDER BY n DESC LIMIT 1"
+                    ),
+                    [(1300, max(amounts)), (1300, 0)],
+                )
+        for query in ("FROM grouped ORDER BY amount", "FROM grouped WHERE amount > '100'"):
+            self.assertIn("by the alphabet", self.sql(query)[1])
+        self.send("places", ['{"zip": "01067", "host": "10.200.100.100"}', '{"zip": "80331", "host": "9.200.100.100"}'])
+        self.assertEqual(self.rows("SELECT max(zip) FROM places GROUP BY host ORDER BY host"), [("01067",), ("80331",)])
+
+    def test_a_search_finds_escaped_text_and_the_lines_that_the_console_shows(self):
+        self.send(
+            "escaped", [r'{"name": "M\u00fcller", "page": "\/shop", "dir": "C:\\tmp"}', '{"state":"failed"}', "Müller \\"]
+        )
+        for condition, expected in (
+            ("_value ILIKE '%müller%'", [0, 2]),
+            ("_value NOT LIKE '%/shop%' AND _value NOT LIKE '%ü%'", [1]),
+            ("contains(lower(_value), 'c:\\tmp')", [0]),
+            ("regexp_matches(_value, 'Mü.*/shop')", [0]),
+            ("""_value LIKE '%"state": "failed"%'""", [1]),
+            ("""_value LIKE '%"name":"Mü%'""", [0]),
+            ("_value LIKE '%\\u00fc%'", [0]),
+        ):
+            with self.subTest(condition):
+                self.assertEqual([one for (one,) in self.rows(f"SELECT _offset FROM escaped WHERE {condition}")], expected)
+                done = run("consume", "escaped", "-e", "-f", "%o\\n", "--where", condition, bootstrap=self.broker.bootstrap)
+                self.assertEqual(([int(line) for line in done.lines], done.err), (expected, ""))
+
+    def test_a_star_does_not_show_an_excluded_field_in_the_value(self):
+        self.send("cards", ['{"name": "ada", "card": "4111"}'])
+        script = """SELECT * EXCLUDE (card) FROM cards; SELECT c.* REPLACE ('x' AS card) FROM cards c ORDER BY _key;
+            CREATE VIEW v AS SELECT * EXCLUDE (card, _offset, _partition) FROM cards WHERE _value IS NOT NULL; FROM v;
+            COPY (SELECT COLUMNS(lambda c: c <> 'card') FROM cards) TO 'cards.json'; FROM 'cards.json'"""
+        out = self.sql("--output", "csv", script)[0]
+        self.assertEqual((out.count("ada"), "_value" in out), (4, False))
+        for query, shows in (
+            ("SELECT * EXCLUDE (card) FROM cards", False),
+            ("FROM cards", True),
+            ("SELECT name, _value FROM cards", True),
+            ("FROM cards a JOIN cards b USING (name)", True),
+            ("SELECT * EXCLUDE (card), _value FROM cards", True),
+        ):
+            with self.subTest(query):
+                (self.folder / "cards.parquet").write_bytes(self.sql("--output", "parquet", query, text=False)[0])
+                self.assertEqual("_value" in plain_duckdb().sql(f"FROM '{self.folder}/cards.parquet'").columns, shows)
+
+    def test_reads_csv_files_as_people_save_them(self):
+        (self.folder / "clean.csv").write_text(SALES)
+        expected = self.sql("--output", "json", "FROM 'clean.csv'")[0]
+        for content, note in (
+            ("Sales,,,\n,,,\n" + SALES, "line 3"),
+            ("\ufeffSales\r\n" + SALES, "line 2"),
+            ("Customer,,Order,\n" + SALES, "line 2"),
+            ("sep=;\n" + SALES.replace(",", ";"), ""),
+            (SALES.replace("\n2", "\n  \n,,,\n2"), ""),
+            (SALES.replace("\n", "\r\n", 2), ""),
+            (SALES.replace("\n", ",\n"), ""),
+        ):
+            with self.subTest(content):
+                (self.folder / "saved.csv").write_bytes(content.encode())
+                out, err = self.sql("--output", "json", "FROM 'saved.csv'")
+                self.assertEqual((out, note in err, bool(err)), (expected, True, bool(note)))
+        (self.folder / "saved.csv").write_bytes(b',note,n\r\n0,"a\r\n,,\n""b""",1\n1,5 in,\n')
+        self.assertEqual(self.rows("FROM 'saved.csv'"), [(0, 'a\r\n,,\n"b"', 1), (1, "5 in", None)])
+        (self.folder / "saved.csv").write_text("Sales,,,\n" + SALES + "4,Dana\n")
+        self.assertRegex(self.refusal("FROM 'saved.csv'"), "'saved.csv' can't be read.*Line: 6")
+
+    def test_no_setting_shows_the_environment(self):
+        self.environment = {
+            **self.environment,
+            "HTTP_PROXY": "http://ada:hidden@proxy.invalid",
+            "HOME": str(self.folder / "hidden"),
+        }
+        self.assertEqual(self.rows("SELECT name FROM duckdb_settings() WHERE value LIKE '%hidden%'"), [])
+
+    def test_a_deeply_nested_record_fails_alone(self):
+        self.send("deep", [json.dumps({"j": "[" * depth + "]" * depth}) for depth in (100_000, 1000)])
+        done = run(
+            "consume",
+            "deep",
+            "-e",
+            "-f",
+            "%o\\n",
+            "--where",
+            "j::JSON::VARIANT IS NOT NULL",
+            bootstrap=self.broker.bootstrap,
+        )
+        self.assertEqual((done.code, done.lines), (1, ["1"]))
+        self.assertIn("1000 levels", done.err)

@@ -1,0 +1,188 @@
+"""Seeded questions about text and JSON columns, each in several spellings.
+
+All spellings must give the answer of plain DuckDB on a table with real times and numbers. MOLDAU_SQL_QUERIES sets the
+number of rounds, and MOLDAU_SQL_SEED the seed.
+"""
+
+import json
+import os
+from datetime import UTC, datetime, timedelta, timezone
+from decimal import Decimal
+from random import Random
+
+from sql_cases import SqlTest, parse_lines, plain_duckdb
+
+ROUNDS = int(os.environ.get("MOLDAU_SQL_QUERIES", "16")) // 4
+START = datetime(2020, 1, 31, tzinfo=UTC)
+DEFINITIONS = """
+    CREATE VIEW viewed AS SELECT * FROM events;
+    CREATE TABLE copied AS FROM events;
+    CREATE MACRO since(first) AS TABLE FROM events WHERE id >= first;
+    CREATE MACRO is_less(a, b) AS a < b;
+"""
+SOURCES = [
+    "events e",
+    "topic('events') e",
+    "(FROM events) e",
+    "viewed e",
+    "copied e",
+    "since(0) e",
+    "defined e",
+    "(FROM events WHERE id < 9 UNION ALL FROM events WHERE id >= 9) e",
+    "events e JOIN range(99) r(id) USING (id)",
+    "(SELECT DISTINCT * FROM events) e",
+    "events e SEMI JOIN events other ON e.id = other.id",
+]
+TIMES = [
+    "created",
+    "(e.created)",
+    '"CREATED"',
+    "items[1].at",
+    "info.at",
+    "(e._value->>'created')",
+    "coalesce(created, NULL)",
+    "(CASE WHEN e.id >= 0 THEN info['at'] END)",
+    "(SELECT created)",
+]
+SCALARS = ["code", "(e.code)", "request.code", "list_value(code)[1]", "nullif(code, NULL)"]
+LESS = ["{0} < {1}", "{1} > {0}", "NOT {0} >= {1}", "is_less({0}, {1})", "({0} < {1}) IS TRUE"]
+
+
+def make_questions(random):
+    """Each question is a list of spellings. In the reference, TIME is a time, and TEXT is the record's text."""
+    minute = (START + timedelta(minutes=random.randrange(600))).strftime(random.choice(["%F %R", "%FT%TZ"]))
+    bound = random.choice([f"'{minute}'", f"TIMESTAMPTZ '{minute}'"])
+    number = random.randrange(1, 20)
+    return [
+        [f"SELECT e.id FROM SOURCE WHERE {less.format('TIME', bound)} ORDER BY 1" for less in LESS],
+        [f"SELECT e.id, {less.format(bound, 'TIME')} AS late FROM SOURCE ORDER BY 1" for less in LESS],
+        [f"SELECT count(*) FROM SOURCE WHERE {less.format('TIME', 'SHIPPED')}" for less in LESS],
+        [
+            f"SELECT count(*) FROM SOURCE WHERE {condition}"
+            for condition in (
+                f"TIME BETWEEN {bound} AND '2020-01-31 09:00'",
+                f"NOT (TIME < {bound} OR TIME > '2020-01-31 09:00')",
+            )
+        ],
+        [
+            "SELECT TEXT FROM SOURCE ORDER BY TIME DESC LIMIT 1",
+            "SELECT max(TEXT) FROM SOURCE",
+            "SELECT TEXT AS t FROM SOURCE ORDER BY t DESC LIMIT 1",
+            "SELECT TEXT FROM SOURCE ORDER BY ALL DESC LIMIT 1",
+            "SELECT arg_max(TEXT, TIME) FROM SOURCE",
+            "SELECT DISTINCT max(TEXT) OVER () FROM SOURCE",
+            "SELECT first(TEXT ORDER BY TIME DESC) FROM SOURCE",
+            "SELECT max(TEXT, 2)[1] FROM SOURCE",
+        ],
+        [
+            "SELECT e.id % 3, arg_min(e.id, TIME) FROM SOURCE GROUP BY ALL ORDER BY 1",
+            "SELECT DISTINCT ON (e.id % 3) e.id % 3, e.id FROM SOURCE ORDER BY 1, TIME",
+            "SELECT e.id % 3, min_by(e.id, (TIME, e.id)) FROM SOURCE GROUP BY 1 ORDER BY 1",
+            "SELECT e.id % 3, e.id FROM SOURCE QUALIFY rank() OVER (PARTITION BY e.id % 3 ORDER BY TIME) = 1 ORDER BY 1",
+        ],
+        [
+            "SELECT date_trunc('hour', TIME)::VARCHAR, count(*) FROM SOURCE WHERE TEXT LIKE '%T%' GROUP BY ALL ORDER BY 1",
+            "SELECT time_bucket(INTERVAL 1 HOUR, TIME)::VARCHAR AS h, count(*) FROM SOURCE WHERE contains(TEXT, 'T') "
+            "GROUP BY h ORDER BY h",
+        ],
+        [
+            "SELECT sum(epoch(SHIPPED - TIME))::BIGINT FROM SOURCE",
+            "SELECT sum(date_diff('second', TIME, SHIPPED)) FROM SOURCE",
+        ],
+        [
+            "SELECT count(*) FROM SOURCE WHERE TIME < SHIPPED",
+            "SELECT count(*) FROM SOURCE WHERE least(TEXT, shipped) = TEXT",
+        ],
+        [
+            f"SELECT e.id FROM SOURCE WHERE {condition} ORDER BY 1"
+            for condition in (
+                f"CODE = '{number}'",
+                f"'{number}' = CODE",
+                f"CODE IN ('{number}', 'none')",
+                f"CODE LIKE '{number}'",
+                f"CODE = {number}",
+                f"lower(CODE) = '{number}'",
+                f"CODE = concat({number}, left(e._key, 0))",
+            )
+        ],
+        [f"SELECT e.id FROM SOURCE WHERE {less.format(number, 'NUMBER')} ORDER BY 1" for less in LESS],
+        ["SELECT e.id FROM SOURCE ORDER BY NUMBER DESC, e.id LIMIT 1", "SELECT arg_max(e.id, (NUMBER, -e.id)) FROM SOURCE"],
+        [
+            "SELECT median(price) * 2 FROM SOURCE",
+            "SELECT quantile_cont(price * 2, 0.5) FROM SOURCE",
+            "SELECT 2 * percentile_cont(0.5) WITHIN GROUP (ORDER BY price) FROM SOURCE",
+        ],
+    ]
+
+
+def fill(query, **words):
+    for name, word in words.items():
+        query = query.replace("TIMESTAMPTZ", "timestamptz").replace(name, word)
+    return query
+
+
+class Spellings(SqlTest):
+    def make_rows(self, random):
+        def spell(seconds):
+            zone = timezone(timedelta(hours=random.choice([-7, 0, 0, 2, 9])))
+            return (START + timedelta(seconds=seconds)).astimezone(zone).isoformat(random.choice("T "))
+
+        rows = []
+        for index, seconds in enumerate(random.sample(range(0, 36_000, 2), 40)):
+            created, number = spell(seconds), [index % 20, str(index % 20), index % 20 + 0.4][index % 3]
+            rows.append(
+                {
+                    "id": index,
+                    "created": created,
+                    "shipped": spell(random.randrange(1, 36_000, 2)),
+                    "items": [{"at": created}],
+                    "info": {"at": created},
+                    "code": number,
+                    "request": {"code": number},
+                    "price": (index * 2 + index // 20) / 100,
+                }
+            )
+        return rows
+
+    def test_all_spellings_give_the_answer_of_the_real_types(self):
+        random = Random(os.environ.get("MOLDAU_SQL_SEED", ""))
+        rows = self.make_rows(random)
+        self.send("events", [{"key": "k", "value": json.dumps(row)} for row in rows])
+        reference = plain_duckdb().execute("""
+            CREATE TABLE typed (id BIGINT, spelled VARCHAR, shipped TIMESTAMPTZ, code VARCHAR, price DECIMAL(18,6))""")
+        reference.executemany(
+            "INSERT INTO typed VALUES (?, ?, ?, ?, ?)",
+            [(row["id"], row["created"], row["shipped"], str(row["code"]), Decimal(str(row["price"]))) for row in rows],
+        )
+        cases = []
+        for spellings in (one for _ in range(ROUNDS) for one in make_questions(random)):
+            typed = fill(
+                spellings[0],
+                SOURCE="typed e",
+                TIME="spelled::timestamptz",
+                TEXT="spelled",
+                SHIPPED="shipped",
+                CODE="code",
+                NUMBER="code::DOUBLE",
+            )
+            answer = reference.execute(f"SELECT to_json(q) FROM ({typed}) q").fetchall()
+            for spelling in random.sample(spellings, min(3, len(spellings))):
+                time, scalar = random.choice(TIMES), random.choice(SCALARS)
+                query = fill(
+                    spelling,
+                    SOURCE=random.choice(SOURCES),
+                    TIME=time,
+                    TEXT=time,
+                    SHIPPED="e.shipped",
+                    CODE=scalar,
+                    NUMBER=scalar,
+                )
+                cases.append((f"WITH defined AS (FROM events) {query}", "\n".join(line for (line,) in answer)))
+        script = DEFINITIONS + "".join(f"{query}; SELECT 0 AS done;\n" for query, _ in cases)
+        process = self.start("--output", "json")
+        out, err = process.communicate(script, timeout=600)
+        *answers, _ = out.split('{"done":0}\n')
+        self.assertFalse(process.returncode or err, f"{err}\n{cases[min(len(answers), len(cases) - 1)][0]}")
+        for (query, expected), answer in zip(cases, answers, strict=True):
+            with self.subTest(query):
+                self.assertEqual(*([list(row.values()) for row in parse_lines(text)] for text in (answer, expected)))
