@@ -10,6 +10,7 @@
 
 #include "moldau/connect/transform.hpp"
 #include "sql/names.hpp"
+#include "sql/text_census.hpp"
 
 namespace moldau::sql {
 
@@ -56,6 +57,8 @@ struct column {
   bool may_be_backfilled = false;
   /// Of bytes: they also work as text.
   bool is_header = false;
+  /// Of text.
+  text_content content = text_content::unknown;
 };
 
 /// The type in DuckDB's syntax.

@@ -72,6 +72,7 @@ class type_inference {
   bool is_required_ = false;
   bool is_header_ = false;
   bool is_captured_ = false;
+  text_census texts_;
 };
 
 }  // namespace moldau::sql

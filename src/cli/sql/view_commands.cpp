@@ -65,7 +65,7 @@ class view_commands {
   }
 
   result<void> print(const std::vector<std::string>& names, std::vector<std::vector<connect::value>> rows) const {
-    with_.printer.begin_statement({});
+    with_.printer.begin_statement();
     MOLDAU_TRY(with_.printer.begin(names));
     for (std::vector<connect::value>& row : rows) {
       for (connect::value& cell : row) {

@@ -23,6 +23,8 @@ class pipe_copies {
   [[nodiscard]] bool has_copies() const { return !copies_.empty(); }
   /// The next statement reads its pipes anew.
   void finish_statement() { copies_.clear(); }
+  /// A path for a changed copy of a file. Empty if there is no folder.
+  [[nodiscard]] std::string name_copy(const std::string& path);
 
  private:
   std::string folder_;

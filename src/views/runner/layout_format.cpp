@@ -63,7 +63,9 @@ connect::typed_value read_default(const json& from, sql::type_kind kind) {
 }
 
 json write_column(const sql::column& from) {
-  const auto& [name, kind, precision, scale, children, field, default_value, may_be_backfilled, is_header] = from;
+  // Only the planner needs the content of text.
+  [[maybe_unused]] const auto& [name, kind, precision, scale, children, field, default_value, may_be_backfilled,
+                                is_header, content] = from;
   json out = {{"name", name},
               {"kind", kind_names.at(std::to_underlying(kind))},
               {"precision", precision},
