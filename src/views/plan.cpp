@@ -12,11 +12,10 @@ namespace moldau::views {
 namespace {
 
 /// With `optimizers`, a list in SQL, all others are off.
-std::unique_ptr<sql::engine> open_planning_engine(sql::catalog* tables, const std::string& time_zone,
+std::unique_ptr<sql::engine> open_planning_engine(sql::engine_options options, const std::string& time_zone,
                                                   std::string_view optimizers = {}) {
-  sql::engine_options options{.tables = tables,
-                              .lock = sql::engine_lock{.memory_bytes = std::uint64_t{256} << 20U},
-                              .startup = {"SET GLOBAL TimeZone = " + sql::quote_text(time_zone)}};
+  options.lock = sql::engine_lock{.memory_bytes = std::uint64_t{256} << 20U};
+  options.startup = {"SET GLOBAL TimeZone = " + sql::quote_text(time_zone)};
   if (!optimizers.empty()) {
     options.startup.push_back(fmt::format(
         "SET VARIABLE disabled = (SELECT string_agg(name, ',') FROM duckdb_optimizers() WHERE name NOT IN ({}))",
@@ -32,7 +31,7 @@ std::string explain_query(const std::string& query, std::span<const bound_input>
   // these do so too, and a plan with more joins has to serve.
   result<std::vector<std::vector<std::string>>> explained;
   for (const char* const optimizers : {"'filter_pushdown', 'unused_columns', 'deliminator'", "'unused_columns'"}) {
-    const auto engine = open_planning_engine(nullptr, time_zone, optimizers);
+    const auto engine = open_planning_engine({}, time_zone, optimizers);
     for (std::size_t i = 0; i < inputs.size(); ++i) {
       std::vector<std::string> columns;
       for (const sql::column& column : inputs[i].table->columns())
@@ -42,7 +41,7 @@ std::string explain_query(const std::string& query, std::span<const bound_input>
     }
     explained = engine->fetch_texts("EXPLAIN (SQL) " + query);
     if (!explained) continue;
-    // A function that `mark_clock` doesn't know would leave the time of the planning in the plan.
+    // A function that `replace_clock` doesn't know would leave the time of the planning in the plan.
     if (explained != engine->fetch_texts("EXPLAIN (SQL) " + query))
       refuse("call a function that reads the clock in this way", "compare a row's time with now()");
     break;
@@ -66,22 +65,56 @@ void choose_key(const planned_node& last, plan& to) {
                                          : fmt::format("key: {}", fmt::join(names, ", ")));
 }
 
-plan make_plan(sql::catalog& tables, const std::string& text, const std::string& time_zone) {
-  const auto engine = open_planning_engine(&tables, time_zone);
+/// The user's tables, and each input under its `input_table_name`.
+class planning_catalog final : public sql::catalog {
+ public:
+  explicit planning_catalog(sql::catalog& topics) : topics_(topics) {}
+
+  result<std::vector<std::string>> list_tables() override { return topics_.list_tables(); }
+  bool is_table_name(const std::string& name) const override {
+    return inputs.contains(name) || topics_.is_table_name(name);
+  }
+  result<std::shared_ptr<const sql::table>> open(const sql::table_request& request) override {
+    const auto found = inputs.find(request.name);
+    return found == inputs.end() ? topics_.open(request) : found->second.table;
+  }
+
+  std::map<std::string, bound_input> inputs;
+
+ private:
+  sql::catalog& topics_;
+};
+
+plan make_plan(sql::catalog& topics, const std::string& text, const std::string& time_zone,
+               const warning_handler& warn) {
+  planning_catalog tables(topics);
+  std::set<std::string> warnings;
+  const auto engine = open_planning_engine(
+      {.tables = &tables, .on_warning = [&](std::string_view one) { warnings.emplace(one); }}, time_zone);
   const sql_syntax syntax(*engine);
   syntax_tree query = syntax.parse_query(text);
   check_query(syntax, query);
-  std::vector<bound_input> inputs = bind_inputs(syntax, tables, query);
+  std::vector<bound_input> inputs = bind_inputs(syntax, topics, query);
   if (inputs.empty()) refuse("do without a topic", "name one after FROM");
   // This reports a mistake in the user's own words, and gives the names that an ad-hoc query would have.
-  const auto described = value_or_throw(engine->fetch_texts("DESCRIBE " + text));
-  mark_clock(syntax, query);
+  const auto described = value_or_throw(engine->fetch_texts("DESCRIBE " + value_or_throw(engine->rewrite(text))));
+  for (const std::string& warning : warnings) warn(warning);
+
+  // The rules for text and JSON print the query anew. The inputs' own names keep `lookup` and `latest` apart meanwhile.
+  for (std::size_t i = 0; i < inputs.size(); ++i) tables.inputs.emplace(input_table_name(i), inputs[i]);
+  replace_clock(syntax, query, "now()");
+  query = syntax.parse_query(value_or_throw(engine->rewrite(syntax.print_query(query))));
+  inputs = bind_inputs(syntax, tables, query);
+  for (bound_input& input : inputs) input = tables.inputs.at(input.input.request.name);
+  replace_clock(syntax, query, clock_marker);
 
   graph nodes(*engine);
   const syntax_tree bound = syntax.parse_query(explain_query(syntax.print_query(query), inputs, time_zone));
   const std::vector<planned_node> planned = nodes.finish(translator(syntax, nodes, inputs, time_zone).translate(bound));
   const planned_node& last = planned.back();
   if (last.origin == node_origin::lookup) refuse("read only lookup()", "join it with a topic, or use latest()");
+
+  if (last.types.size() != described.size()) throw std::invalid_argument("it has other columns than the query");
 
   plan out{.time_zone = time_zone};
   for (bound_input& input : inputs) out.inputs.push_back(std::move(input.input));
@@ -102,9 +135,10 @@ plan make_plan(sql::catalog& tables, const std::string& text, const std::string&
 
 }  // namespace
 
-result<plan> plan_view(sql::catalog& tables, const std::string& query, const std::string& time_zone) {
+result<plan> plan_view(sql::catalog& tables, const std::string& query, const std::string& time_zone,
+                       const warning_handler& warn) {
   return catch_errors(errc::invalid_request, "a view can't run this query, because its plan has an unknown form",
-                      [&] { return make_plan(tables, query, time_zone); });
+                      [&] { return make_plan(tables, query, time_zone, warn); });
 }
 
 }  // namespace moldau::views

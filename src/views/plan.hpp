@@ -2,6 +2,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -60,11 +61,15 @@ struct plan {
   std::string operators = {};
 };
 
-/// Plans a `SELECT` over the catalog's tables.
+using warning_handler = std::function<void(std::string_view)>;
+
+/// Plans a `SELECT` over the catalog's tables. `warn` gets the warnings that an ad-hoc query would print.
 ///
 /// Errors: `invalid_request` for a wrong query, or for one that can't be kept up to date, with the cause and a remedy;
 /// and those of the catalog and of `sql::open_engine`.
-[[nodiscard]] result<plan> plan_view(sql::catalog& tables, const std::string& query, const std::string& time_zone);
+[[nodiscard]] result<plan> plan_view(
+    sql::catalog& tables, const std::string& query, const std::string& time_zone,
+    const warning_handler& warn = [](std::string_view) {});
 
 /// JSON with a format version.
 [[nodiscard]] std::string write_plan(const plan& from);

@@ -30,6 +30,16 @@ TEST(Dataflow, LookupJoinsEachRowWithTheTableAsItThenIs) {
   EXPECT_EQ(view.stored->entries.size(), entries);
 }
 
+TEST(Dataflow, LookupStaysALookupWhenTextIsComparedAsATime) {
+  checked_view view("SELECT e.a, u.s FROM e JOIN lookup('u') u USING (a) WHERE e.iso > '2026-01-31 06:00'");
+  const auto event = [](const char* time) { return record("e", "", {{"a", whole(1)}, {"iso", time}}); };
+  view.step({record("u", "1", {{"a", whole(1)}, {"s", "old"}}), event("2026-01-31T05:00:00Z"),
+             event("2026-01-31T07:00:00Z")})
+      .value();
+  view.step({record("u", "1", {{"a", whole(1)}, {"s", "new"}})}).value();
+  EXPECT_THAT(view.rows(), ElementsAre(R"({"a":1,"s":"old"})"));
+}
+
 TEST(Dataflow, AnExpiredRowTakesBackItsOwnLookup) {
   checked_view view(
       "SELECT u.s, count(*) AS n FROM lookup('u') u JOIN e USING (a) WHERE e.t > now() - INTERVAL 1 HOUR GROUP BY ALL");

@@ -79,7 +79,11 @@ class memory_topics final : public sql::catalog {
                named("t", instant),
                named("items", list, {named("", structure, {named("sku", text), named("qty", integer)})}),
                named("tags", map, {named("", text), named("", text)}),
+               named("iso", text),
+               named("mixed", json),
                named("_key", text)};
+    columns[2].content = sql::text_content::words;
+    columns[8].content = sql::text_content::times;
   }
 
   result<std::vector<std::string>> list_tables() override { return std::vector<std::string>(); }

@@ -25,6 +25,7 @@ class random_views {
                 "SELECT <A> AS x, <A> AS y FROM (<R>) WHERE <P>", "SELECT s, a + b AS n FROM (<R>)",
                 "SELECT a, s, grouping(a, s) AS g, <A> AS x FROM (<R>) GROUP BY ROLLUP (a, s)",
                 "SELECT * FROM <T> WHERE <P> AND <P>",
+                "SELECT a, max(iso) AS x FROM <T> GROUP BY a HAVING min(iso) < now() - INTERVAL 1 HOUR",
                 "SELECT a, a IN (SELECT b FROM (<R>)) AS x, EXISTS (FROM <T> y WHERE y.b = x.a) AS y FROM (<R>) x"}),
         1 + below(3));
   }
@@ -54,14 +55,17 @@ class random_views {
     std::vector<connect::value> items(below(3));
     for (connect::value& item : items) item = maybe(connect::value::map({{"sku", maybe(word())}, {"qty", number(4)}}));
     const double quarters = static_cast<double>(number(9) - 4) / 4;
-    return connect::value::map({{"a", maybe(number(4))},
-                                {"b", maybe(number(7) - 2)},
-                                {"s", maybe(word())},
-                                {"d", maybe(connect::parse_decimal(fmt::format("{}.25", number(9) - 3)).value())},
-                                {"f", maybe(quarters)},
-                                {"t", maybe(clock_us + (number(12) - 9) * 10 * minute_us)},
-                                {"items", maybe(connect::value::array(items))},
-                                {"tags", maybe(connect::value::map({{"kind", maybe(word())}}))}});
+    return connect::value::map(
+        {{"a", maybe(number(4))},
+         {"b", maybe(number(7) - 2)},
+         {"s", maybe(word())},
+         {"d", maybe(connect::parse_decimal(fmt::format("{}.25", number(9) - 3)).value())},
+         {"f", maybe(quarters)},
+         {"t", maybe(clock_us + (number(12) - 9) * 10 * minute_us)},
+         {"iso", maybe(fmt::format("2026-03-28T{}:30:00{}", 20 + below(4), choose({"Z", "+02:10", "-01:20"})))},
+         {"mixed", maybe(below(2) == 0 ? connect::value(number(12)) : connect::value(word()))},
+         {"items", maybe(connect::value::array(items))},
+         {"tags", maybe(connect::value::map({{"kind", maybe(word())}}))}});
   }
 
   /// Replaces each `<X>`. A relation `<R>` has the columns a, b, s, d, f and t.
@@ -96,6 +100,8 @@ class random_views {
                        "now() < t + INTERVAL 40 MINUTE", "t BETWEEN ago(INTERVAL 2 HOUR) AND current_timestamp",
                        "t::DATE = current_date", "now() - t < INTERVAL 50 MINUTE",
                        "date_trunc('hour', t) <> date_trunc('hour', now())", "a < minute(now()) // 10"});
+      case 'I':
+        return choose({"iso > now() - INTERVAL 2 HOUR", "iso < '2026-03-28 22:00'", "mixed = 'x'", "mixed LIKE '1%'"});
       case 'A':
         return choose({"count(*)",
                        "count(b)",
@@ -140,6 +146,7 @@ class random_views {
       return choose(
           {"SELECT a, b, s, d, f, t FROM <T>", "SELECT a, b, s, d, f, t FROM <T>",
            "SELECT a, b, s, d, f, t FROM <T> WHERE <P>", "SELECT a, b, tags['kind'] AS s, d, f, t FROM <T>",
+           "SELECT a, b, s, d, f, t FROM <T> WHERE <I>", "SELECT a, b, s, d, f, date_trunc('hour', iso) AS t FROM <T>",
            "SELECT a, i.qty AS b, i.sku AS s, d, f, t FROM <T>, unnest(items) u(i)",
            "SELECT a, n AS b, i.sku AS s, d, f, t FROM <T> LEFT JOIN unnest(items) WITH ORDINALITY u(i, n) ON true"});
     }

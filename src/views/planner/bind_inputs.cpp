@@ -59,8 +59,15 @@ class input_binder {
                                                    : input_mode::lookup;
     sql::table_request request{.view = mode == input_mode::records ? sql::table_view::all : sql::table_view::latest};
     for (const syntax_tree& argument : table["function"].at("arguments")) {
-      const syntax_tree& value = argument.at("expression");
-      const std::string option = sql::fold_case(text_of(argument, "name"));
+      syntax_tree value = argument.at("expression");
+      std::string option = sql::fold_case(text_of(argument, "name"));
+      if (text_of(value, "type") == "COMPARE_EQUAL" && value.at("left").contains("column_names")) {
+        option = sql::fold_case(value["left"]["column_names"].back().get<std::string>());
+        value = syntax_tree(value.at("right"));
+      }
+      while (text_of(value, "class") == "CAST") value = syntax_tree(value.at("child"));
+      // The engine adds it to the call that stands for a plain name.
+      if (option == "called_by") continue;
       if (text_of(value, "class") != "CONSTANT" || !is_any_of(option, {"", "name", "key_type", "value_type"})) {
         refuse(fmt::format("compute the arguments of {}()", function),
                fmt::format("write them in single quotes, as in {}('orders', key_type := 'int64')", function));

@@ -14,8 +14,8 @@ namespace moldau::views {
 /// Refuses the parts whose result could change without a change of the input or of the clock.
 void check_query(const sql_syntax& syntax, const syntax_tree& query);
 
-/// Replaces each spelling of `now()` by `clock_marker`.
-void mark_clock(const sql_syntax& syntax, syntax_tree& query);
+/// Writes each call that reads the clock with this expression for `now()`.
+void replace_clock(const sql_syntax& syntax, syntax_tree& query, std::string_view now);
 
 struct bound_input {
   /// Without columns.

@@ -10,7 +10,7 @@ namespace {
 constexpr std::string_view order_remedy = "add an ORDER BY to it, such as ORDER BY _timestamp, _offset";
 
 /// The expression for a call or a keyword that reads the clock.
-std::optional<std::string> find_clock_spelling(const syntax_tree& part) {
+std::optional<std::string> find_clock_spelling(const syntax_tree& part, std::string_view now) {
   std::string name = function_name(part);
   if (text_of(part, "class") == "COLUMN_REF" && part.at("column_names").size() == 1) {
     name = sql::fold_case(part.at("column_names")[0].get<std::string>());
@@ -18,12 +18,11 @@ std::optional<std::string> find_clock_spelling(const syntax_tree& part) {
       return std::nullopt;
   }
   if (is_any_of(name, {"now", "current_timestamp", "get_current_timestamp", "transaction_timestamp"}))
-    return std::string(clock_marker);
-  if (is_any_of(name, {"today", "current_date"})) return fmt::format("CAST({} AS DATE)", clock_marker);
-  if (is_any_of(name, {"localtimestamp", "current_localtimestamp"}))
-    return fmt::format("CAST({} AS TIMESTAMP)", clock_marker);
+    return std::string(now);
+  if (is_any_of(name, {"today", "current_date"})) return fmt::format("CAST({} AS DATE)", now);
+  if (is_any_of(name, {"localtimestamp", "current_localtimestamp"})) return fmt::format("CAST({} AS TIMESTAMP)", now);
   if (is_any_of(name, {"current_time", "get_current_time", "localtime", "current_localtime"}))
-    return fmt::format("CAST(CAST({} AS TIMESTAMP) AS TIME)", clock_marker);
+    return fmt::format("CAST(CAST({} AS TIMESTAMP) AS TIME)", now);
   return std::nullopt;
 }
 
@@ -34,7 +33,7 @@ bool depends_on_order(std::string_view aggregate) {
 
 void check_call(const sql_syntax& syntax, const syntax_tree& call) {
   const std::string name = function_name(call);
-  if (syntax.is_unstable(name) && name != "error" && !find_clock_spelling(call)) {
+  if (syntax.is_unstable(name) && name != "error" && !find_clock_spelling(call, "")) {
     refuse(fmt::format("call {}(), whose result differs between calls", name),
            "compute the value before the record is written");
   }
@@ -82,20 +81,20 @@ void check_query(const sql_syntax& syntax, const syntax_tree& query) {
   });
 }
 
-void mark_clock(const sql_syntax& syntax, syntax_tree& query) {
+void replace_clock(const sql_syntax& syntax, syntax_tree& query, std::string_view now) {
   visit_objects(query, [&](syntax_tree& part) {
     syntax_tree marked;
-    if (const auto spelling = find_clock_spelling(part)) {
+    if (const auto spelling = find_clock_spelling(part, now)) {
       marked = syntax.parse_expression(*spelling);
     } else if (function_name(part) == "ago" && part.at("arguments").size() == 1) {
-      marked = syntax.parse_expression(fmt::format("{} - CAST(NULL AS INTERVAL)", clock_marker));
+      marked = syntax.parse_expression(fmt::format("{} - CAST(NULL AS INTERVAL)", now));
       marked["arguments"][1]["expression"]["child"] = arguments_of(part)[0];
     } else {
       return true;
     }
     marked["alias"] = part.at("alias");
     part = std::move(marked);
-    return true;
+    return false;
   });
   // It would turn the marker's failure into a null.
   if (has_object(query,

@@ -54,9 +54,10 @@ result<definition> define_view(sql::read_options options, client::admin& admin, 
   options.key_type = query.key_type;
   options.value_type = query.value_type;
   options.samples_all = query.samples_all;
+  const warning_handler warn = options.on_warning;
   observed_catalog tables(std::move(options));
   tables.topics.begin_statement({.stop = stop});
-  auto planned = plan_view(tables, query.text, query.time_zone);
+  auto planned = plan_view(tables, query.text, query.time_zone, warn);
   if (!planned && planned.error().code == errc::invalid_request && !tables.empty_topic_note.empty())
     return fail(errc::unknown_topic_or_partition, planned.error().message + "\n  " + tables.empty_topic_note);
   definition out{.query = query, .created_ms = now_ms};
