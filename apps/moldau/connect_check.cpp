@@ -13,6 +13,7 @@
 #include "cli/io/io.hpp"
 #include "connect.hpp"
 #include "connect/connector_keys.hpp"
+#include "connect/edition.hpp"
 #include "connect/preview.hpp"
 #include "connect/validation.hpp"
 #include "connect/worker.hpp"
@@ -51,7 +52,7 @@ int show_first_records(connect::environment& env, const cli::connect_check_argum
   const connect::preview_output to{
       .show = show, .remark = [&](const std::string& text) { cli::io::tell(env.hide_secrets(text) + "\n"); }};
   auto preview = std::async(std::launch::async, [&]() -> result<void> {
-    if (!is_source) return connect::preview_sink(env, limits.records, to);
+    if (!is_source) return connect::preview_sink(env, limits.records, limits.is_strict, to);
     MOLDAU_TRY_ASSIGN(const std::size_t count, connect::preview_source(env, limits.records, to));
     if (count == 0) cli::io::tell(fmt::format("The source had no record within {} s.\n", limits.timeout_s));
     return {};
@@ -108,7 +109,7 @@ int check_connector(const cli::connect_arguments& told) {
 
   const auto log = make_stderr_log(log_format::text);
   connect::environment env{.id = {.connector = file->name},
-                           .config = resolved->values(),
+                           .config = connect::with_edition(*worker, **type, resolved->values()),
                            .connector = *type,
                            .known = &known,
                            .worker = &*worker,

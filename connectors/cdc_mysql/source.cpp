@@ -1,6 +1,7 @@
 #include "source.hpp"
 
 #include "log_reader.hpp"
+#include "session.hpp"
 #include "snapshot.hpp"
 #include "source_info.hpp"
 
@@ -28,6 +29,18 @@ result<capture_task::reader_pointer> binlog_task::open_snapshot(const value& off
 
 result<capture_task::reader_pointer> binlog_task::open_stream(const value& offset) {
   return open_log_reader(setup(), binlog_, offset, writer());
+}
+
+result<std::vector<listed_column>> binlog_task::list_columns() {
+  constexpr std::int32_t timeout_ms = 60'000;
+  MOLDAU_TRY_ASSIGN(session server, session::open(binlog_.with_timeout(timeout_ms)));
+  MOLDAU_TRY_ASSIGN(const query_rows rows,
+                    server.query("SELECT table_schema, table_name, column_name FROM information_schema.columns WHERE "
+                                 "table_schema NOT IN ('information_schema', 'performance_schema')"));
+  std::vector<listed_column> out;
+  out.reserve(rows.size());
+  for (const auto& row : rows) out.push_back({{row[0].value_or(""), row[1].value_or("")}, row[2].value_or("")});
+  return out;
 }
 
 }  // namespace moldau::connectors::cdc::mysql

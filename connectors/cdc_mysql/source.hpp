@@ -20,6 +20,7 @@ class binlog_task : public capture_task {
  private:
   result<reader_pointer> open_snapshot(const value& offset, bool is_passive) override;
   result<reader_pointer> open_stream(const value& offset) override;
+  result<std::vector<listed_column>> list_columns() override;
 
   flavor declared_;
   binlog_options binlog_;

@@ -49,6 +49,15 @@ result<void> report_positions(const sink_options& options, const sink_inspection
 
 }  // namespace
 
+connect::sink_declaration clickhouse_sink::declare(const connect::settings& /*given*/) {
+  return {.rows = connect::row_need::preferred,
+          .text = connect::raw_values::parsed,
+          .bytes = connect::raw_values::refused,
+          .deletions = connect::deletion_form::skipped,
+          .table = connect::table_origin::created_by_user,
+          .allows_preview = true};
+}
+
 result<void> clickhouse_sink::start(const connect::settings& with, connect::connector_context& context) {
   if (context.is_preview()) return report_positions(sink_options::from(with), sink_inspection(context));
   for (const std::string& line : ignored_sink_keys(with)) context.log(severity::warning, line);

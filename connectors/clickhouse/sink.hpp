@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "background_insert.hpp"
+#include "moldau/connect/sink_declaration.hpp"
 #include "sink_config.hpp"
 #include "state_table.hpp"
 #include "stop_grace.hpp"
@@ -20,6 +21,7 @@ namespace moldau::connectors::clickhouse {
 class clickhouse_sink final : public connect::identical_tasks {
  public:
   [[nodiscard]] static connect::config_definition definition() { return sink_definition(); }
+  [[nodiscard]] static connect::sink_declaration declare(const connect::settings& given);
   [[nodiscard]] static std::vector<connect::config_mistake> check(const connect::settings& with) {
     return check_sink(with);
   }

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "common/http/http_settings.hpp"
+#include "data/opt_in_settings.hpp"
 #include "data/wrapped_rows.hpp"
 #include "parsing_settings.hpp"
 #include "table.hpp"
@@ -205,6 +206,7 @@ void check_server(const settings& with, std::vector<config_mistake>& out) {
   server database(options.server);
   const auto found = database.query("SELECT name FROM system.databases WHERE name = " + quote_text(options.database));
   if (!found) {
+    if (data::opt_in::waits_out(with, found.error())) return;
     const bool is_login = found.error().code == errc::sasl_authentication_failed;
     out.push_back({is_login ? "username" : "hostname", "Could not connect: " + found.error().message});
     return;

@@ -21,6 +21,15 @@ class task_note : private connect::worker_context {
     send(connect::value::map({{"moldau.note", text}}));
   }
 
+  /// Logs a warning about data that is being spoilt or exposed, and keeps it in the status. Each subject has one, which
+  /// an empty text removes.
+  void warn(std::string_view subject, std::string_view text) const {
+    send(connect::value::map({{"moldau.warning", text}, {"subject", subject}}));
+  }
+
+  /// Counts a bad record that a source has skipped by itself.
+  void count_skipped_record() const { send(connect::value::map({{"moldau.skipped.record", true}})); }
+
   /// Says that a sink skips the records before `offset`, because its target has them. The worker removes this note
   /// when a later record arrives.
   void set_skipped(std::string_view topic, std::int32_t partition, std::int64_t offset) const {

@@ -32,6 +32,11 @@ class write_lock {
 
 }  // namespace
 
+connect::sink_declaration file_sink::declare(const connect::settings& given) {
+  if (given.text("format") != "json") return {.rows = row_need::none, .prints_values = true};
+  return {.rows = row_need::preferred, .style = value_style::json, .deletions = deletion_form::marked_row};
+}
+
 config_definition file_sink::definition() {
   return {{.name = "file",
            .importance = importance::high,

@@ -3,6 +3,7 @@
 #include <string>
 
 #include "moldau/connect/connector.hpp"
+#include "moldau/connect/sink_declaration.hpp"
 #include "open_file.hpp"
 
 namespace moldau::connectors::file {
@@ -11,6 +12,7 @@ namespace moldau::connectors::file {
 class file_sink final : public connect::identical_tasks {
  public:
   [[nodiscard]] static connect::config_definition definition();
+  [[nodiscard]] static connect::sink_declaration declare(const connect::settings& given);
 };
 
 /// Kafka's FileStreamSink: appends each value and a line end to a file. At least once: what was written before a crash

@@ -9,6 +9,7 @@
 #include <iterator>
 #include <utility>
 
+#include "common/task_note.hpp"
 #include "data/json.hpp"
 #include "data/written_numbers.hpp"
 
@@ -267,6 +268,7 @@ result<void> file_source_task::add_line(log_set::found_line& found, std::vector<
     if (row->problem.empty()) return {};
     if (!skips_bad_rows_) return refuse(describe(row->problem), "; csv.errors=skip goes on");
     context_->log(severity::warning, describe(row->problem) + "; skipped");
+    task_note(*context_).count_skipped_record();
     return {};
   }
   if (has_json_) {

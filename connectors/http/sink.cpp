@@ -20,6 +20,18 @@ std::string position_text(const record& one) {
 
 }  // namespace
 
+connect::sink_declaration http_sink::declare(const connect::settings& given) {
+  using namespace connect;  // NOLINT(google-build-using-namespace)
+  const bool sends_text =
+      connect::detail::equals_without_case(connect::detail::trim(given.text("request.body.format")), "string");
+  const raw_values raw = sends_text ? raw_values::parsed : raw_values::stored;
+  return {.rows = row_need::preferred,
+          .style = value_style::json,
+          .text = raw,
+          .bytes = raw,
+          .deletions = given.has("behavior.on.null.values") ? deletion_form::tombstone : deletion_form::marked_row};
+}
+
 result<void> http_sink_task::start(const connect::settings& with, connect::sink_context& context) {
   context_ = &context;
   MOLDAU_TRY_ASSIGN(options_, sink_options::from(with));

@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "moldau/connect/sink_declaration.hpp"
 #include "sink_config.hpp"
 
 namespace moldau::connectors::http {
@@ -15,6 +16,7 @@ namespace moldau::connectors::http {
 class http_sink final : public connect::identical_tasks {
  public:
   [[nodiscard]] static connect::config_definition definition() { return sink_definition(); }
+  [[nodiscard]] static connect::sink_declaration declare(const connect::settings& given);
   [[nodiscard]] static std::vector<connect::config_mistake> check(const connect::settings& with) {
     return check_sink(with);
   }

@@ -172,7 +172,7 @@ sink_options read_options(const connect::settings& with, mistakes& out) {
                        .create_properties = with_prefix(with, create_prefix),
                        .write_properties = with_prefix(with, write_prefix),
                        .cdc_field = trimmed(with, "iceberg.tables.cdc-field"),
-                       .placeholder = sql::value_placeholder(with.text("unavailable.value.placeholder")),
+                       .placeholder = data::value_placeholder(with.text("unavailable.value.placeholder")),
                        .commit_interval_ms = with.integer("iceberg.control.commit.interval-ms"),
                        .retry_ms = with.integer("retry.backoff.ms"),
                        .buffer_bytes = static_cast<std::size_t>(with.integer("iceberg.buffer.bytes"))};

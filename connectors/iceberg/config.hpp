@@ -8,8 +8,8 @@
 #include <vector>
 
 #include "common/http/http_client.hpp"
-#include "common/sql/placeholder.hpp"
 #include "data/java_pattern.hpp"
+#include "data/placeholder.hpp"
 #include "evolution.hpp"
 #include "partitioning.hpp"
 
@@ -46,7 +46,7 @@ struct sink_options {
 
   bool upserts = false;
   std::string cdc_field;
-  sql::value_placeholder placeholder;
+  data::value_placeholder placeholder;
 
   std::int64_t commit_interval_ms = 0;
   std::int64_t retry_ms = 0;

@@ -7,6 +7,7 @@
 #include "common/parquet/plugin_loader.hpp"
 #include "common/s3/connection_config.hpp"
 #include "common/sink_inspection.hpp"
+#include "data/opt_in_settings.hpp"
 #include "rest_catalog.hpp"
 
 namespace moldau::connectors::iceberg {
@@ -81,6 +82,19 @@ result<void> reset_tables(const services& with, const sink_options& options,
   return {};
 }
 
+connect::sink_declaration sink_connector::declare(const connect::settings& given) {
+  const bool upserts =
+      given.flag("iceberg.tables.upsert-mode-enabled") || !given.text("iceberg.tables.cdc-field").empty();
+  return {.rows = connect::row_need::preferred,
+          .text = connect::raw_values::refused,
+          .bytes = connect::raw_values::refused,
+          .events = upserts ? connect::applied_events::relational : connect::applied_events::none,
+          .deletions = upserts ? connect::deletion_form::tombstone : connect::deletion_form::skipped,
+          .needs_decimal_scale = true,
+          .upserts = upserts,
+          .allows_preview = true};
+}
+
 mistakes sink_connector::check(const connect::settings& with) {
   mistakes out;
   sink_options options = read_options(with, out);
@@ -88,7 +102,9 @@ mistakes sink_connector::check(const connect::settings& with) {
   if (const auto loaded = load_parquet_writer(); !loaded) return {{"connector.class", loaded.error().message}};
   options.http.request_timeout_ms = std::min(options.http.request_timeout_ms, validation_timeout_ms);
   const auto reached = make_rest_catalog(options.catalog, options.http)->properties();
-  if (!reached) out.push_back({"iceberg.catalog.uri", reached.error().message});
+  if (!reached && !data::opt_in::waits_out(with, reached.error())) {
+    out.push_back({"iceberg.catalog.uri", reached.error().message});
+  }
   return out;
 }
 

@@ -3,6 +3,7 @@
 #include <span>
 
 #include "config.hpp"
+#include "moldau/connect/sink_declaration.hpp"
 #include "table_client.hpp"
 
 namespace moldau::connectors::iceberg {
@@ -21,6 +22,7 @@ namespace moldau::connectors::iceberg {
 class sink_connector final : public connect::identical_tasks {
  public:
   [[nodiscard]] static connect::config_definition definition() { return sink_definition(); }
+  [[nodiscard]] static connect::sink_declaration declare(const connect::settings& given);
   [[nodiscard]] static mistakes check(const connect::settings& with);
 
   result<void> start(const connect::settings& with, connect::connector_context& context) override;

@@ -5,6 +5,7 @@
 #include <span>
 
 #include "conversion.hpp"
+#include "data/marked_times.hpp"
 #include "data/padded_decimals.hpp"
 #include "data/wrapped_rows.hpp"
 #include "members.hpp"
@@ -67,7 +68,9 @@ class column_deriver {
     if (depth > column_depth_max) return bad_data("The record is nested too deeply for a table");
     const schema& type = given ? given : one.type();
     if ((!type || rules_.defers_null_columns) && one.is_null()) return std::nullopt;
-    if (const auto named = logical_column_kind(type)) return field{.kind = *named};
+    if (const auto named = logical_column_kind(type ? type : data::marked_time_type(one))) {
+      return field{.kind = *named};
+    }
     const value_kind kind = type ? kind_of_schema(type) : one.kind();
     if (kind < value_kind::array || kind > value_kind::structure) {
       return primitive_column(kind, std::max(type ? type.scale() : one.scale(), scale_min_));
@@ -147,6 +150,8 @@ class column_deriver {
   result<void> merge_members(field& column, const schema& type, const value& one, int depth) {
     const members given(type, one);
     if (!given.is_valid()) return {};
+    // The next MongoDB document may have decimals of other scales.
+    if (!type && one.kind() == value_kind::map && one.find("_id") != nullptr) scale_min_ = data::inferred_decimal_scale;
     std::set<std::size_t> seen;
     for (std::size_t i = 0; i < given.size(); ++i) {
       if (const field* const child = find_child(column, given.name(i), rules_.ignores_case)) {

@@ -72,6 +72,8 @@ result<void> read_history(const value& metadata, std::string_view connector, std
   }
   MOLDAU_TRY_ASSIGN(table_progress property,
                     read_progress(metadata["properties"], progress_property(connector, branch)));
+  // A table that has never had a commit got the property from another one.
+  if (to.last_sequence_number == 0 && to.snapshot_ids.empty()) property.clear();
   bool is_head_recorded = false;
   for (auto& [partition, position] : property) {
     position.commit_time_ms = oldest["timestamp-ms"].integer();

@@ -27,6 +27,15 @@ std::string position_text(const connect::record& one) {
 
 }  // namespace
 
+connect::sink_declaration mqtt_sink::declare(const connect::settings& given) {
+  using namespace connect;  // NOLINT(google-build-using-namespace)
+  return {.rows = row_need::preferred,
+          .style = value_style::json,
+          .text = raw_values::parsed,
+          .bytes = raw_values::parsed,
+          .deletions = given.has("behavior.on.null.values") ? deletion_form::tombstone : deletion_form::marked_row};
+}
+
 result<std::vector<connect::properties>> mqtt_sink::task_configs(std::int32_t most) {
   std::vector<connect::properties> out(static_cast<std::size_t>(most), given_);
   for (std::size_t i = 0; i < out.size(); ++i) out[i][task_number_key] = std::to_string(i);

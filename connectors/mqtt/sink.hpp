@@ -11,12 +11,14 @@
 
 #include "config.hpp"
 #include "connection.hpp"
+#include "moldau/connect/sink_declaration.hpp"
 
 namespace moldau::connectors::mqtt {
 
 class mqtt_sink : public connect::connector {
  public:
   [[nodiscard]] static connect::config_definition definition() { return sink_definition(); }
+  [[nodiscard]] static connect::sink_declaration declare(const connect::settings& given);
   [[nodiscard]] static std::vector<connect::config_mistake> check(const connect::settings& with) {
     return check_client(with);
   }

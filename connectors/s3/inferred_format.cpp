@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "data/json.hpp"
+#include "data/marked_times.hpp"
 #include "moldau/connect/connector.hpp"
 
 namespace moldau::connectors::s3 {
@@ -29,12 +30,25 @@ class inferred_type {
     const connect::value_kind kind = one.kind() == int64 ? float64 : one.kind();
     is_mixed_ = (kind_ != null && kind_ != kind) || kind == decimal || (has_fraction_ && has_large_integer_);
     kind_ = kind;
+    if (kind == string) ++text_count_;
     if (kind == array) child("", 0);
     for (const connect::value& item : one.items()) children_[0].add(item);
     for (std::size_t i = 0; i < one.map_size() && !is_mixed_; ++i) {
       child(one.map_key(i).text(), i).add(one.map_value(i));
       is_mixed_ = children_.size() > inferred_fields_max;
     }
+  }
+  /// Call it after `add`, with the value from before it became JSON, in which a time is only text.
+  void add_marked_times(const connect::value& one) {
+    if (const data::logical_kind kind = data::marked_kind(one); kind != data::logical_kind::none) {
+      if (time_count_ == 0) time_kind_ = kind;
+      if (kind == time_kind_) ++time_count_;
+    }
+    for (std::size_t i = 0; i < one.map_size() && !is_mixed_; ++i) {
+      if (may_hold_times(one.map_value(i))) child(one.map_key(i).text(), i).add_marked_times(one.map_value(i));
+    }
+    if (one.kind() != connect::value_kind::array || is_mixed_) return;
+    for (const connect::value& item : one.items()) child("", 0).add_marked_times(item);
   }
   [[nodiscard]] bool is_json_text() const {
     return is_mixed_ || (kind_ == connect::value_kind::map && children_.empty());
@@ -45,6 +59,13 @@ class inferred_type {
     using enum connect::value_kind;
     connect::schema_parts parts{.type = connect::schema_type::string, .is_optional = true};
     if (is_json_text()) return type_ = connect::schema(parts);
+    if (is_time() && time_kind_ == data::logical_kind::date) return type_ = connect::schema::date().optional();
+    if (is_time()) {
+      // The encoder in connectors/parquet reads these two.
+      parts.type = connect::schema_type::int64;
+      parts.parameters = {{"moldau.timestamp.digits", "6"},
+                          {"moldau.timestamp.zone", time_kind_ == data::logical_kind::instant ? "UTC" : ""}};
+    }
     if (kind_ == boolean) parts.type = connect::schema_type::boolean;
     if (kind_ == float64) parts.type = has_large_integer_ ? connect::schema_type::int64 : connect::schema_type::float64;
     if (kind_ == array) {
@@ -64,6 +85,11 @@ class inferred_type {
     using enum connect::value_kind;
     if (one.is_null()) return one;
     if (is_json_text()) return data::to_json(one);
+    if (is_time()) {
+      const std::int64_t us = data::count_marked_time(data::mark_time(time_kind_, one), 6).value();
+      if (time_kind_ != data::logical_kind::date) return us;
+      return connect::value::date(static_cast<std::int32_t>(us / 86'400'000'000));
+    }
     if (kind_ == float64 && !has_large_integer_) return one.number();
     if (kind_ != array && kind_ != map) return one;
     std::vector<connect::value> parts;
@@ -74,6 +100,11 @@ class inferred_type {
   }
 
  private:
+  static bool may_hold_times(const connect::value& one) {
+    return one.kind() == connect::value_kind::map || one.kind() == connect::value_kind::array ||
+           data::marked_kind(one) != data::logical_kind::none;
+  }
+  [[nodiscard]] bool is_time() const { return time_count_ > 0 && time_count_ == text_count_; }
   inferred_type& child(std::string_view name, std::size_t likely_index) {
     if (likely_index < children_.size() && children_[likely_index].name_ == name) return children_[likely_index];
     const auto found = std::ranges::find(children_, name, &inferred_type::name_);
@@ -87,6 +118,10 @@ class inferred_type {
   bool is_mixed_ = false;
   bool has_fraction_ = false;
   bool has_large_integer_ = false;
+  /// The texts, and those of them that are times of the first one's kind.
+  std::size_t text_count_ = 0;
+  std::size_t time_count_ = 0;
+  data::logical_kind time_kind_ = data::logical_kind::none;
   std::vector<inferred_type> children_;
   connect::schema type_;
 };
@@ -95,9 +130,10 @@ class inferring_encoder final : public object_encoder {
  public:
   explicit inferring_encoder(std::shared_ptr<object_format> typed) : typed_(std::move(typed)) {}
 
-  result<void> add(const connect::value& /*one*/, std::string_view prepared, std::string& /*out*/) override {
+  result<void> add(const connect::value& one, std::string_view prepared, std::string& /*out*/) override {
     MOLDAU_TRY_ASSIGN(const connect::value row, data::parse_json(prepared));
     row_type_.add(row);
+    row_type_.add_marked_times(one);
     if (row_type_.is_json_text()) {
       return connect::fatal("The records have more than " + std::to_string(inferred_fields_max) +
                             " different fields, which is too many for columns without a schema. Use JsonFormat");

@@ -1,10 +1,36 @@
 #include "sink.hpp"
+#include "common/s3/config_keys.hpp"
 #include "common/sink_inspection.hpp"
 
 #include <algorithm>
 #include <tuple>
 
 namespace moldau::connectors::s3 {
+
+connect::sink_declaration declare_sink(const connect::settings& given) {
+  using namespace connect;  // NOLINT(google-build-using-namespace)
+  const std::string_view format = connect::detail::trim(given.text("format.class"));
+  if (format.ends_with("ParquetFormat") || is_choice(given, "format.output.type", "parquet")) {
+    return {.rows = row_need::preferred,
+            .style = value_style::parquet,
+            .text = raw_values::refused,
+            .bytes = raw_values::refused,
+            .needs_decimal_scale = true,
+            .allows_preview = true};
+  }
+  const bool is_json = format.ends_with("JsonFormat") || is_choice(given, "format.output.type", "jsonl");
+  if (!is_json || is_choice(given, "json.decimal.format", "BASE64")) {
+    const bool has_fields = is_json || format.ends_with("AvroFormat") ||
+                            is_choice(given, "format.output.type", "avro") ||
+                            is_choice(given, "format.output.type", "json");
+    return {.rows = has_fields ? row_need::on_request : row_need::none, .allows_preview = true};
+  }
+  return {.rows = row_need::preferred,
+          .style = value_style::json,
+          .deletions = given.has("behavior.on.null.values") ? deletion_form::tombstone : deletion_form::marked_row,
+          .encodes_decimals = !given.has("json.decimal.format"),
+          .allows_preview = true};
+}
 
 result<void> reset_commits(object_store& store, const sink_options& options,
                            std::span<const connect::topic_offset> partitions, bool is_new_topic) {

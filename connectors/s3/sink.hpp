@@ -10,6 +10,7 @@
 #include <utility>
 #include <vector>
 
+#include "moldau/connect/sink_declaration.hpp"
 #include "partition_writer.hpp"
 #include "sink_config.hpp"
 #include "task_setup.hpp"
@@ -23,11 +24,15 @@ namespace moldau::connectors::s3 {
 /// Reports the commit records to a worker that inspects the sink.
 [[nodiscard]] result<void> report_positions(const sink_options& options, const connect::worker_context& context);
 
+/// For Confluent's keys and for Aiven's.
+[[nodiscard]] connect::sink_declaration declare_sink(const connect::settings& given);
+
 template <typename Keys>
 class sink_connector final : public connect::identical_tasks {
  public:
   [[nodiscard]] static connect::config_definition definition() { return Keys::definition(); }
   [[nodiscard]] static mistakes check(const connect::settings& with) { return check_options<Keys>(with); }
+  [[nodiscard]] static connect::sink_declaration declare(const connect::settings& given) { return declare_sink(given); }
 
   result<void> start(const connect::settings& with, connect::connector_context& context) override {
     if (context.is_preview()) {

@@ -1,4 +1,5 @@
 #include "source.hpp"
+#include "common/task_note.hpp"
 
 #include <algorithm>
 #include <tuple>
@@ -107,6 +108,7 @@ result<void> source_task_base::read(const listed_object& object, std::vector<con
       const bool skips_row = decoding.format == input_format::csv && decoding.csv.skips_bad_rows && !item.is_damage;
       if (!options_.skips_bad_records && !skips_row) return connect::fatal(message + ". errors.tolerance=all skips it");
       context_->log(connect::severity::warning, message + "; skipped");
+      task_note(*context_).count_skipped_record();
     }
     handed_over = cursor.progress();
   }

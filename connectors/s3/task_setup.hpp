@@ -39,7 +39,7 @@ mistakes check_options(const connect::settings& with) {
   mistakes found;
   const auto options = Keys::read(with, found);
   if (found.empty() && has_valid_values(Keys::definition(), with))
-    found = try_connection(options.connection, options.prefix);
+    found = try_connection(with, options.connection, options.prefix);
   if constexpr (requires { Keys::own_name(std::string()); }) {
     for (connect::config_mistake& one : found) one.name = Keys::own_name(one.name);
   }

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "common/http/http_settings.hpp"
+#include "data/opt_in_settings.hpp"
 
 namespace moldau::connectors::search {
 
@@ -219,6 +220,8 @@ std::vector<config_mistake> check_search(const settings& with) {
   if (!out.empty() || !is_set("connection.url")) return out;
   http_client client(search_options::from(with).http);
   const auto answer = client.send("GET", "/");
+  const bool is_outage = answer ? answer->status == 429 || answer->status >= 500 : answer.error().retriable();
+  if (is_outage && with.flag(data::opt_in::retry_outages)) return out;
   if (!answer) {
     out.push_back({"connection.url", "Could not connect: " + answer.error().message});
   } else if (answer->status == 401) {
@@ -244,6 +247,7 @@ search_options search_options::from(const settings& with) {
       .batch_records = with.integer("batch.size"),
       .batch_bytes = with.integer("bulk.size.bytes"),
       .retries = with.integer("max.retries"),
+      .retries_outages = with.flag(data::opt_in::retry_outages),
       .backoff_ms = with.integer("retry.backoff.ms"),
       .ignores_keys = with.flag("key.ignore"),
       .topics_without_keys = with.list("topic.key.ignore"),

@@ -19,6 +19,8 @@ struct search_options {
   std::int64_t batch_records = 2000;
   std::int64_t batch_bytes = 5 << 20;
   std::int64_t retries = 5;
+  /// After `retries`, the worker goes on retrying a cluster that doesn't respond.
+  bool retries_outages = false;
   std::int64_t backoff_ms = 100;
   bool ignores_keys = false;
   std::vector<std::string> topics_without_keys;

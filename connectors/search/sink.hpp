@@ -15,6 +15,7 @@
 #include "common/name_collisions.hpp"
 #include "documents.hpp"
 #include "known_ids.hpp"
+#include "moldau/connect/sink_declaration.hpp"
 #include "refusals.hpp"
 #include "search_config.hpp"
 #include "skipped_records.hpp"
@@ -24,6 +25,7 @@ namespace moldau::connectors::search {
 class search_sink : public connect::identical_tasks {
  public:
   [[nodiscard]] static connect::config_definition definition() { return search_definition(); }
+  [[nodiscard]] static connect::sink_declaration declare(const connect::settings& given);
   [[nodiscard]] static std::vector<connect::config_mistake> check(const connect::settings& with) {
     return check_search(with);
   }

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <charconv>
 #include <cmath>
+#include <limits>
 
 #include "data/json.hpp"
 #include "data/padded_decimals.hpp"
@@ -317,8 +318,17 @@ std::optional<Float> same_float(std::string_view digits) {
   // A double has up to 767 significant digits.
   char text[800];
   const auto is_wanted = [&](std::to_chars_result made) { return normalize_number({text, made.ptr}) == wanted; };
-  if (is_wanted(std::to_chars(text, text + sizeof text, *nearest, std::chars_format::scientific)) ||
-      is_wanted(std::to_chars(text, text + sizeof text, *nearest, std::chars_format::scientific, 770))) {
+  const auto with_digits = [&](int count) {
+    return std::to_chars(text, text + sizeof text, *nearest, std::chars_format::scientific, count - 1);
+  };
+  if (is_wanted(std::to_chars(text, text + sizeof text, *nearest, std::chars_format::scientific))) return nearest;
+  // Many programs write a double with 17 digits, rounded or cut off, although fewer would identify it.
+  constexpr int double_digits = std::numeric_limits<double>::max_digits10;
+  if (is_wanted(with_digits(double_digits))) return nearest;
+  const auto exact = normalize_number({text, with_digits(771).ptr});
+  if (exact == wanted) return nearest;
+  if (exact && wanted->digits.size() == double_digits && wanted->exponent < 0 &&
+      exact->digits.starts_with(wanted->digits)) {
     return nearest;
   }
   return std::nullopt;

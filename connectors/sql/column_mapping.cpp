@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "common/sql/times.hpp"
+#include "data/logical_types.hpp"
 #include "moldau/connect/decimal.hpp"
 
 namespace moldau::connectors::sql {
@@ -62,9 +63,14 @@ schema schema_for(const column& of, const mapping_options& options) {
     case column_type::date:
       return schema::date();
     case column_type::time:
-      return schema::time();
+      return options.timestamps == "micros_logical" ? schema::int64().named("io.debezium.time.MicroTime").versioned(1)
+                                                    : schema::time();
     case column_type::timestamp:
       if (options.timestamps == "connect_logical") return schema::timestamp();
+      if (options.timestamps == "micros_logical") {
+        const schema local = schema::int64().named("io.debezium.time.MicroTimestamp").versioned(1);
+        return of.has_zone || !options.is_utc ? local.parameter(data::utc_parameter, "true") : local;
+      }
       return options.timestamps.ends_with("long") ? schema::int64() : schema::string();
     case column_type::unsupported:
       break;
@@ -77,6 +83,7 @@ result<value> timestamp_value(std::int64_t us, const std::string& as) {
     if (is_infinite(us)) return value::timestamp(us > 0 ? infinity_ms : minus_infinity_ms);
     return value::timestamp(floor_divide(us, 1000));
   }
+  if (as == "micros_logical") return is_infinite(us) ? value(us > 0 ? infinity_ms : minus_infinity_ms) : value(us);
   if (is_infinite(us)) return as.ends_with("long") ? value(us) : value(us > 0 ? "infinity" : "-infinity");
   const bool is_nanos = as.starts_with("nanos");
   if (as.ends_with("iso_datetime_string")) return value(timestamp_text(us, 6, 'T') + (is_nanos ? "000" : ""));
@@ -86,6 +93,13 @@ result<value> timestamp_value(std::int64_t us, const std::string& as) {
   }
   if (as.ends_with("long")) return value(number);
   return value(std::to_string(number));
+}
+
+result<value> time_value(const value& us, const column& of, const std::string& as) {
+  if (as == "micros_logical") return us;
+  const std::int64_t ms = floor_divide(us.integer(), 1000);
+  if (!std::in_range<std::int32_t>(ms)) return fail(row_refused, "Column " + of.name + " holds too long a time");
+  return value::time(static_cast<std::int32_t>(ms));
 }
 
 result<value> numeric_value(const value& number, const schema& as) {
@@ -106,10 +120,11 @@ result<value> numeric_value(const value& number, const schema& as) {
   }
 }
 
-/// Converts a timestamp or numeric, or those in an array.
+/// Converts a time, timestamp or numeric, or those in an array.
 result<value> mapped_value(const value& from, const column& of, const schema& as, const mapping_options& options) {
   if (from.is_null()) return from;
   if (from.kind() != value_kind::array) {
+    if (of.type == column_type::time) return time_value(from, of, options.timestamps);
     return of.type == column_type::timestamp ? timestamp_value(from.integer(), options.timestamps)
                                              : numeric_value(from, as);
   }
@@ -144,7 +159,7 @@ result<value> row_mapping::apply(row from) const {
   schema type = type_;
   for (std::size_t i = 0; i < from.size(); ++i) {
     if (!fields_[i]) continue;
-    if (columns_[i].type == column_type::timestamp || columns_[i].type == column_type::numeric) {
+    if (columns_[i].type >= column_type::time || columns_[i].type == column_type::numeric) {
       MOLDAU_TRY_ASSIGN(from[i], mapped_value(from[i], columns_[i], fields_[i], options_));
     }
     // A NOT NULL column gives nulls in an outer join, or for a zero date.

@@ -14,8 +14,10 @@ enum class numeric_mapping : std::uint8_t { none, best_fit, best_fit_eager_doubl
 /// How rows become records: `numeric.mapping` and `timestamp.granularity`.
 struct mapping_options {
   numeric_mapping numeric = numeric_mapping::none;
-  /// `connect_logical`, or `micros_` or `nanos_` with `long`, `string` or `iso_datetime_string`.
+  /// `connect_logical`, `micros_logical`, or `micros_` or `nanos_` with `long`, `string` or `iso_datetime_string`.
   std::string timestamps = "connect_logical";
+  /// `db.timezone` is UTC, so a timestamp without a zone is read as it is written.
+  bool is_utc = true;
 };
 
 /// Turns rows with certain columns into structures. Columns that have no Connect type are left out.

@@ -15,8 +15,8 @@
 namespace moldau::connectors::sql {
 
 /// What a column holds. A driver gives values of these kinds: `boolean`, the integers, `float32` and `float64`,
-/// `numeric` as a decimal with the column's scale, `text`, `bytes`, `date`, `time`, and `timestamp` as an int64 with
-/// the microseconds since 1970, since a Connect timestamp has only milliseconds.
+/// `numeric` as a decimal with the column's scale, `text`, `bytes`, `date`, and `time` and `timestamp` as an int64 with
+/// the microseconds since midnight or 1970, since Connect's own types have only milliseconds.
 enum class column_type : std::uint8_t {
   unsupported,
   boolean,
@@ -189,6 +189,25 @@ class database {
   }
   /// Columns that are unique together: the primary key, and others.
   [[nodiscard]] virtual result<std::vector<std::vector<std::string>>> unique_keys(const table_name& of) = 0;
+  /// The columns that the database fills by itself, with a default other than null or with an expression.
+  [[nodiscard]] virtual result<std::vector<std::string>> defaulted_columns(const table_name& of) {
+    MOLDAU_TRY_ASSIGN(const std::vector<column> all, columns(of));
+    std::vector<std::string> out;
+    for (const column& one : all) {
+      if (one.has_default) out.push_back(one.name);
+    }
+    return out;
+  }
+  /// The first value of each row of a small query.
+  [[nodiscard]] result<std::vector<std::string>> query_texts(const std::string& statement, const row& parameters) {
+    MOLDAU_TRY_ASSIGN(const auto rows, query(statement, parameters, 0));
+    std::vector<std::string> out;
+    while (true) {
+      MOLDAU_TRY_ASSIGN(const row one, rows->next());
+      if (one.empty()) return out;
+      out.emplace_back(one[0].text());
+    }
+  }
   /// The columns that are inexact without the table's author having asked for it.
   [[nodiscard]] virtual result<std::vector<inexact_column>> inexact_columns(const table_name& /*of*/) { return {}; }
   /// A parameter that `fit` has made, as the expression after DEFAULT.

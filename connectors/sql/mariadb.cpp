@@ -192,6 +192,12 @@ class mariadb_database final : public database {
   [[nodiscard]] std::string exact_text_type(int characters) const override {
     return "VARCHAR(" + std::to_string(characters) + ") CHARACTER SET utf8mb4 COLLATE " + exact_collation_;
   }
+  result<std::vector<std::string>> defaulted_columns(const table_name& of) override {
+    return query_texts(
+        "SELECT column_name FROM information_schema.columns WHERE table_name = ? AND table_schema = "
+        "COALESCE(NULLIF(?, ''), DATABASE()) AND (column_default <> 'NULL' OR extra <> '')",
+        {value(of.name), value(of.schema)});
+  }
   result<std::vector<inexact_column>> inexact_columns(const table_name& of) override;
   result<bool> drop_not_null(const table_name& table, const std::string& name) override;
   [[nodiscard]] std::string default_literal(const value& fitted, const column& of) const override;

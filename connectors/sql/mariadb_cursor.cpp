@@ -275,11 +275,8 @@ class mariadb_cursor final : public cursor {
       case column_type::date:
       case column_type::timestamp:
         return read_day(of, from);
-      case column_type::time: {
-        const std::int64_t ms = floor_divide(microseconds_of(from.time), 1000);
-        if (!std::in_range<std::int32_t>(ms)) return fail(row_refused, "Column " + of.name + " holds too long a time");
-        return value::time(static_cast<std::int32_t>(ms));
-      }
+      case column_type::time:
+        return value(microseconds_of(from.time));
       default: {
         MOLDAU_TRY_ASSIGN(const std::string_view letters, text(index));
         return value(letters);

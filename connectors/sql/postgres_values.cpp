@@ -128,7 +128,7 @@ result<value> read_scalar(std::string_view text, const column& of, const time_zo
     case column_type::time: {
       const auto us = parse_time_us(text);
       if (!us || *us < 0 || *us > us_per_day) return refuse();
-      return value::time(static_cast<std::int32_t>(*us / 1000));
+      return value(*us);
     }
     case column_type::timestamp: {
       const auto us = parse_postgres_time(text, false);

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "common/assert.hpp"
+#include "data/marked_times.hpp"
 #include "data/wrapped_rows.hpp"
 #include "type_names.hpp"
 
@@ -20,6 +21,7 @@ bool has(const std::vector<std::string>& names, std::string_view name) {
 /// What a value without a schema looks like; none for null.
 schema type_of(const value& one) {
   static const schema types[] = {schema::decimal(0), schema::date(), schema::time(), schema::timestamp()};
+  if (const schema& marked = data::marked_time_type(one)) return marked;
   switch (one.kind()) {
     case value_kind::null:
     case value_kind::schema:
@@ -151,7 +153,8 @@ result<void> record_layout::add_values(const record& one, const sink_options& op
     fields_.push_back({std::string(name), type, false, from, index});
     fields_.back().is_inferred = !one.value_schema && (from == origin::map_entry || from == origin::value);
     fields_.back().has_inferred_scale =
-        type && type.name() == decimal_name && data::has_inferred_scales(one.value.type());
+        type && type.name() == decimal_name &&
+        (data::has_inferred_scales(one.value.type()) || (!one.value.type() && one.value.find("_id") != nullptr));
   };
   if (is_structure(one.value)) {
     const schema& type = one.value.type();

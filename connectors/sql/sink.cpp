@@ -8,6 +8,7 @@
 #include "common/task_note.hpp"
 #include "common/topic_lookup.hpp"
 #include "data/change_event.hpp"
+#include "data/opt_in_settings.hpp"
 #include "target_check.hpp"
 
 namespace moldau::connectors::sql {
@@ -54,6 +55,18 @@ constexpr std::size_t remembered_warnings_max = 10'000;
 
 }  // namespace
 
+connect::sink_declaration sql_sink::declare(const connect::settings& given) {
+  const std::string_view url = given.text("connection.url");
+  const bool has_chosen_times = url.contains("date_class=") || url.contains("date_precision=");
+  const sink_options options = sink_options::from(given);
+  return {.rows = row_need::preferred,
+          .style = url.contains("jdbc:sqlite:") && !has_chosen_times ? value_style::text_times : value_style::unchanged,
+          .bytes = raw_values::refused,
+          .table = options.creates || options.evolves ? table_origin::created_by_sink : table_origin::created_by_user,
+          .upserts = options.mode != insert_mode::insert && options.keys != key_mode::kafka,
+          .allows_preview = true};
+}
+
 result<void> sql_sink::start(const settings& with, connector_context& context) {
   if (!context.is_preview()) return connector::start(with, context);
   const sink_inspection inspection(context);
@@ -88,6 +101,7 @@ result<void> sql_sink_task::start(const settings& with, sink_context& context) {
   settings_ = with;
   context_ = &context;
   options_ = sink_options::from(with);
+  copy_warnings_.emplace(context);
   MOLDAU_TRY_ASSIGN(access_, access_from(with));
   if (context.is_preview()) {
     MOLDAU_TRY_ASSIGN(auto opened, sql::open(*access_));
@@ -132,6 +146,7 @@ void sql_sink_task::check_table_name(std::string_view topic) {
 
 void sql_sink_task::check_column_names(const topic_plan& how) {
   for (std::size_t i = 0; i < how.statement.parameters.size(); ++i) {
+    if (how.statement.parameters[i] == row_statement::null_parameter) continue;
     const layout_field& field = how.layout.fields()[how.statement.parameters[i]];
     // A key and a value may spell the same field differently.
     if (field.is_key) continue;
@@ -145,6 +160,7 @@ void sql_sink_task::check_column_names(const topic_plan& how) {
 
 void sql_sink_task::check_field_types(const record& one, const topic_plan& how) {
   for (std::size_t i = 0; i < how.statement.parameters.size(); ++i) {
+    if (how.statement.parameters[i] == row_statement::null_parameter) continue;
     const layout_field& field = how.layout.fields()[how.statement.parameters[i]];
     // Without a schema, each value has a type of its own.
     const bool is_of_key = field.from == layout_field::origin::key_field;
@@ -414,7 +430,8 @@ result<void> sql_sink_task::after_failure(const error& why) {
   const bool may_pass = why.retriable() || why.code == table_changed;
   if (!may_pass) return std::unexpected(why);
   const std::int64_t most = settings_.integer("max.retries");
-  if (++failures_ > most) {
+  const bool is_outage = why.code != table_changed && data::opt_in::waits_out(settings_, why);
+  if (!is_outage && ++failures_ > most) {
     return fatal(why.message + "; given up after " + std::to_string(most) + " more attempts (max.retries)");
   }
   context_->retry_after_ms(settings_.integer("retry.backoff.ms"));
@@ -446,6 +463,7 @@ result<std::shared_ptr<const sql_sink_task::topic_plan>> sql_sink_task::plan(con
   known = std::make_shared<topic_plan>(topic_plan{std::move(name), std::move(layout), *std::move(statement)});
   check_column_names(*known);
   check_field_types(one, *known);
+  copy_warnings_->check_columns(known->layout, known->statement, options_);
   return known;
 }
 
@@ -462,6 +480,7 @@ result<sql_sink_task::pending_row> sql_sink_task::make_row(const record& one, co
     const auto known = bulk_inserts_.find(how.plan->statement.text);
     how.is_streamed = when == conversion::streamed && known != bulk_inserts_.end() && known->second;
   }
+  copy_warnings_->check_times(how.plan->layout, one, options_);
   pending_row out{.from = &one, .plan = how.plan, .is_converted = !how.is_streamed};
   if (out.is_converted) MOLDAU_TRY(convert(out, out.values));
   return out;

@@ -13,7 +13,9 @@
 
 #include "access.hpp"
 #include "common/name_collisions.hpp"
+#include "copy_warnings.hpp"
 #include "field_types.hpp"
+#include "moldau/connect/sink_declaration.hpp"
 #include "offset_table.hpp"
 #include "record_layout.hpp"
 #include "sink_config.hpp"
@@ -25,6 +27,7 @@ namespace moldau::connectors::sql {
 class sql_sink final : public connect::identical_tasks {
  public:
   [[nodiscard]] static connect::config_definition definition() { return sink_definition(); }
+  [[nodiscard]] static connect::sink_declaration declare(const connect::settings& given);
   [[nodiscard]] static std::vector<connect::config_mistake> check(const connect::settings& with) {
     return check_sink(with);
   }
@@ -157,6 +160,7 @@ class sql_sink_task final : public connect::sink_task {
   name_collisions table_names_;
   name_collisions column_names_;
   field_types field_types_;
+  std::optional<copy_warnings> copy_warnings_;
   std::set<std::string> warnings_;
   std::chrono::steady_clock::time_point next_position_check_;
   /// By topic, and whether it deletes.

@@ -1,6 +1,7 @@
 #include "sink_config.hpp"
 
 #include "access.hpp"
+#include "data/opt_in_settings.hpp"
 #include "data/wrapped_rows.hpp"
 
 namespace moldau::connectors::sql {
@@ -13,6 +14,13 @@ constexpr const char* writes_group = "Writes";
 constexpr const char* mapping_group = "Mapping";
 constexpr const char* tables_group = "Tables";
 constexpr const char* retries_group = "Retries";
+
+std::int64_t read_timestamp_unit_ns(const settings& with) {
+  const std::string_view unit = connect::detail::trim(with.text("timestamp.precision.mode"));
+  if (unit == "seconds") return 1'000'000'000;
+  if (unit == "milliseconds") return 1'000'000;
+  return unit == "nanoseconds" ? 1 : 1000;
+}
 
 }  // namespace
 
@@ -36,6 +44,11 @@ config_definition sink_definition() {
        .type = config_type::boolean,
        .default_value = "false",
        .doc = "A record without a value deletes the row with its key; needs pk.mode=record_key",
+       .group = writes_group},
+      {.name = "clear.missing.fields",
+       .type = config_type::boolean,
+       .doc = "In an upsert or update, a column whose field the record lacks becomes null, unless it has a default. "
+              "Unless it is set, such a column keeps its value, with a warning if earlier records had the field",
        .group = writes_group},
       {.name = "offsets.table",
        .doc = "A table of the connector's own, moldau_connect_offsets by default: it says up to where topics are "
@@ -99,7 +112,7 @@ config_definition sink_definition() {
        .default_value = "microseconds",
        .doc = "What the numbers in those fields count",
        .group = mapping_group,
-       .choices = {"microseconds", "nanoseconds"}},
+       .choices = {"seconds", "milliseconds", "microseconds", "nanoseconds"}},
       {.name = "string.output.value.column.name",
        .default_value = "record_value",
        .doc = "The column for values that are plain text or a number",
@@ -191,12 +204,13 @@ sink_options sink_options::from(const settings& with) {
   sink_options out{.key_fields = with.list("pk.fields"),
                    .value_fields = with.list("fields.whitelist"),
                    .timestamp_fields = with.list("timestamp.fields.list"),
-                   .has_nanoseconds = with.text("timestamp.precision.mode") == "nanoseconds",
+                   .timestamp_unit_ns = read_timestamp_unit_ns(with),
                    .deletes = with.flag("delete.enabled"),
                    .creates = with.flag("auto.create"),
                    .evolves = with.flag("auto.evolve"),
                    .evolves_without_schema = with.flag("auto.create") && !with.has("auto.evolve") &&
-                                             connect::detail::trim(with.text("errors.tolerance")) != "all",
+                                             (connect::detail::trim(with.text("errors.tolerance")) != "all" ||
+                                              with.flag(data::opt_in::skip_only_bad_records)),
                    .drops_not_null = with.flag("auto.drop.not.null"),
                    .replaces_null = with.has(null_key) && with.flag(null_key),
                    .replaces_refused_null = !with.has("replace.null.with.default"),
@@ -206,7 +220,8 @@ sink_options sink_options::from(const settings& with) {
                    .batch_rows = with.integer("batch.size"),
                    .folds_names = sql::folds_names(with),
                    .may_round = with.flag("allow.rounding"),
-                   .placeholder = value_placeholder(with.text("unavailable.value.placeholder"))};
+                   .placeholder = data::value_placeholder(with.text("unavailable.value.placeholder"))};
+  if (with.has("clear.missing.fields")) out.clears_missing_fields = with.flag("clear.missing.fields");
   out.opens_events = !out.evolves && out.value_fields.empty() && data::allows_implicit_rows(with);
   const auto is = [&](std::string_view key, std::string_view name) {
     return connect::detail::equals_without_case(connect::detail::trim(with.text(key)), name);

@@ -3,10 +3,11 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
-#include "common/sql/placeholder.hpp"
+#include "data/placeholder.hpp"
 #include "database.hpp"
 
 namespace moldau::connectors::sql {
@@ -21,7 +22,8 @@ struct sink_options {
   std::vector<std::string> key_fields;
   std::vector<std::string> value_fields;
   std::vector<std::string> timestamp_fields;
-  bool has_nanoseconds = false;
+  /// Of the numbers in those fields.
+  std::int64_t timestamp_unit_ns = 1000;
   bool deletes = false;
   bool creates = false;
   bool evolves = false;
@@ -29,6 +31,8 @@ struct sink_options {
   bool evolves_without_schema = false;
   /// A table without the columns of a change event gets the event's row.
   bool opens_events = false;
+  /// Nothing: the user hasn't chosen.
+  std::optional<bool> clears_missing_fields;
   bool drops_not_null = false;
   bool replaces_null = true;
   /// A NOT NULL column gets the field's default even without `replaces_null`.
@@ -43,7 +47,7 @@ struct sink_options {
   bool folds_names = false;
   bool may_round = false;
   /// `unavailable.value.placeholder`.
-  value_placeholder placeholder;
+  data::value_placeholder placeholder;
 
   [[nodiscard]] static sink_options from(const connect::settings& with);
   /// The table that the settings ask for, before `table.name.normalize`.

@@ -28,6 +28,8 @@ result<void> sink_dry_run::show_row(const connect::record& one) {
   MOLDAU_TRY_ASSIGN(const record_layout layout, record_layout::of(one, options_));
   MOLDAU_TRY_ASSIGN(const row_statement statement, table.statement_for(*database_, layout, options_));
   if (statement.text.empty()) return {};
+  warnings_.check_columns(layout, statement, options_);
+  warnings_.check_times(layout, one, options_);
   row values;
   MOLDAU_TRY(statement.convert(*database_, layout, one, options_, values));
   std::vector<value::entry> cells;

@@ -6,6 +6,7 @@
 #include <string>
 #include <utility>
 
+#include "copy_warnings.hpp"
 #include "target_table.hpp"
 
 namespace moldau::connectors::sql {
@@ -15,7 +16,7 @@ namespace moldau::connectors::sql {
 class sink_dry_run {
  public:
   sink_dry_run(std::unique_ptr<database> to, sink_options options, connect::sink_context& context)
-      : database_(std::move(to)), options_(std::move(options)), context_(&context) {}
+      : database_(std::move(to)), options_(std::move(options)), context_(&context), warnings_(context) {}
 
   result<void> put(std::span<const connect::record> records);
 
@@ -25,6 +26,7 @@ class sink_dry_run {
   std::unique_ptr<database> database_;
   sink_options options_;
   connect::sink_context* context_;
+  copy_warnings warnings_;
   std::map<std::string, target_table> tables_;
 };
 

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "common/name_collisions.hpp"
+#include "data/opt_in_settings.hpp"
 
 namespace moldau::connectors::sql {
 
@@ -122,6 +123,9 @@ result<void> sql_source_task::connect_and_prepare() {
   if (!database_) {
     MOLDAU_TRY_ASSIGN(database_, open_patiently(*access_, settings_, *context_));
     was_connected_ = true;
+    const result<std::string> unmatched = check_exclusions(*database_, settings_);
+    if (!unmatched) return std::unexpected(unmatched.error());
+    task_note(*context_).warn("excluded tables", *unmatched);
   }
   if (waiting_.empty() || current_ || clock::now() < waiting_due_) return {};
   return add_waiting_tables();
@@ -172,9 +176,18 @@ result<void> sql_source_task::add(const table_name& table, const std::string& qu
   if (!query.empty()) partitions = {value::map({{"query", "query"}})};
   if (settings_.text("mode") == "bulk" && query.empty()) partitions = {value::map({{"table", table.full()}})};
   const read_position from = options.by_number || options.by_time ? first_position(partitions) : read_position();
+  std::vector<std::string> key_columns;
+  if (query.empty() && settings_.flag("key.by.primary.key")) {
+    MOLDAU_TRY_ASSIGN(const std::vector<column> columns, database_->columns(table));
+    if (columns.empty()) return fail(table_changed, "There is no table " + table.full());
+    for (const column& one : columns) {
+      if (one.is_in_key) key_columns.push_back(one.name);
+    }
+  }
   tables_.push_back({.reader = table_reader(std::move(options), table, query, from),
                      .topic = std::string(settings_.text("topic.prefix")) + table.name,
-                     .partition = partitions.front()});
+                     .partition = partitions.front(),
+                     .key = row_key(std::move(key_columns))});
   return {};
 }
 
@@ -214,6 +227,7 @@ result<std::vector<record>> sql_source_task::poll() {
   for (record& one : *got) {
     one.topic = from.topic;
     one.source_partition = from.partition;
+    MOLDAU_TRY(from.key.add_to(one));
   }
   return got;
 }
@@ -222,7 +236,8 @@ result<std::vector<record>> sql_source_task::after_failure(const error& why) {
   const std::optional<std::size_t> which = std::exchange(current_, std::nullopt);
   const std::int64_t pause_ms = settings_.integer("connection.backoff.ms");
   const std::int64_t most = settings_.integer("query.retry.attempts");
-  if (was_connected_ && (why.code == connection_lost || (!which && why.code == database_busy))) {
+  const bool may_reconnect = was_connected_ || settings_.flag(data::opt_in::retry_outages);
+  if (may_reconnect && (why.code == connection_lost || (!which && why.code == database_busy))) {
     disconnect();
     ++outages_;
     if (most >= 0 && outages_ > most + 1) return fatal(why.message + "; given up (query.retry.attempts)");

@@ -10,6 +10,7 @@
 
 #include "access.hpp"
 #include "common/task_note.hpp"
+#include "row_key.hpp"
 #include "source_config.hpp"
 #include "table_reader.hpp"
 
@@ -58,6 +59,7 @@ class sql_source_task final : public connect::source_task {
     table_reader reader;
     std::string topic;
     connect::value partition;
+    row_key key;
     clock::time_point due = {};
     bool has_worked = false;
     std::int64_t failures = 0;

@@ -7,6 +7,7 @@
 #include "access.hpp"
 #include "common/sql/url.hpp"
 #include "data/java_pattern.hpp"
+#include "data/opt_in_settings.hpp"
 #include "offset_table.hpp"
 
 namespace moldau::connectors::sql {
@@ -252,6 +253,11 @@ config_definition source_definition() {
        .doc = "Topics are this and the table's name; with a query it is the whole name",
        .group = "Connector",
        .check = check_topic_prefix},
+      {.name = "key.by.primary.key",
+       .type = config_type::boolean,
+       .default_value = "false",
+       .doc = "Gives each record its table's primary key as its key, which keeps a row's versions in order",
+       .group = "Connector"},
       {.name = "numeric.mapping",
        .doc = "What NUMERIC columns become: none keeps them exact, precision_only makes integers of those without a "
               "fraction, best_fit also floating-point numbers of the others",
@@ -267,10 +273,12 @@ config_definition source_definition() {
       {.name = "timestamp.granularity",
        .default_value = "connect_logical",
        .importance = importance::low,
-       .doc = "What timestamps become: milliseconds as Connect has them, or numbers or text with all digits",
+       .doc = "What timestamps become: milliseconds as Connect has them, Debezium's types of microseconds, also for "
+              "times, or numbers "
+              "or text with all digits",
        .group = "Connector",
-       .choices = {"connect_logical", "micros_long", "micros_string", "micros_iso_datetime_string", "nanos_long",
-                   "nanos_string", "nanos_iso_datetime_string"}},
+       .choices = {"connect_logical", "micros_logical", "micros_long", "micros_string", "micros_iso_datetime_string",
+                   "nanos_long", "nanos_string", "nanos_iso_datetime_string"}},
       {.name = "transaction.isolation.mode",
        .default_value = "DEFAULT",
        .importance = importance::low,
@@ -357,16 +365,43 @@ result<std::vector<table_name>> chosen_tables(database& from, const settings& wi
   return out;
 }
 
+result<std::string> check_exclusions(database& from, const settings& with) {
+  if (with.list("table.blacklist").empty() && with.list("table.exclude.list").empty()) return std::string();
+  MOLDAU_TRY_ASSIGN(const std::vector<table_name> all,
+                    from.tables(with.list("table.types"), std::string(with.text("catalog.pattern"))));
+  std::string out;
+  for (const std::string key : {"table.blacklist", "table.exclude.list"}) {
+    for (const std::string& entry : with.list(key)) {
+      const auto is_excluded = [&](const table_name& one) {
+        return key == "table.blacklist" ? is_named(from, with, one, entry) : matches(entry, one.full()).value_or(false);
+      };
+      if (std::ranges::any_of(all, is_excluded)) continue;
+      const auto meant = std::ranges::find_if(all, [&](const table_name& one) {
+        return matches("(?i)" + entry, one.name).value_or(false) || matches("(?i)" + entry, one.full()).value_or(false);
+      });
+      std::string text = "The entry " + entry;
+      text += " of " + key + " matches no table";
+      if (meant != all.end()) text += ". Write the whole name, as in " + meant->full();
+      if (meant != all.end() && with.flag(data::opt_in::strict_masks)) {
+        return fatal(text + ". To go on regardless, set moldau.strict.masks=false");
+      }
+      out += (out.empty() ? "" : ". ") + text;
+    }
+  }
+  return out;
+}
+
 result<read_options> options_for(database& from, const settings& with, const table_name& table) {
-  read_options out{
-      .by_number = is_by_number(with),
-      .by_time = is_by_time(with),
-      .number_column = std::string(with.text("incrementing.column.name")),
-      .time_columns = with.list("timestamp.column.name"),
-      .time_delay_ms = with.integer("timestamp.delay.interval.ms"),
-      .suffix = std::string(with.text("query.suffix")),
-      .batch_rows = with.integer("batch.max.rows"),
-      .mapping = {.numeric = numeric_mapping_in(with), .timestamps = std::string(with.text("timestamp.granularity"))}};
+  read_options out{.by_number = is_by_number(with),
+                   .by_time = is_by_time(with),
+                   .number_column = std::string(with.text("incrementing.column.name")),
+                   .time_columns = with.list("timestamp.column.name"),
+                   .time_delay_ms = with.integer("timestamp.delay.interval.ms"),
+                   .suffix = std::string(with.text("query.suffix")),
+                   .batch_rows = with.integer("batch.max.rows"),
+                   .mapping = {.numeric = numeric_mapping_in(with),
+                               .timestamps = std::string(with.text("timestamp.granularity")),
+                               .is_utc = connect::detail::trim(with.text("db.timezone")) == "UTC"}};
   if (!out.by_time) out.time_columns.clear();
   if (table.name.empty() && folds_names(with)) {
     out.number_column = from.folded(out.number_column);

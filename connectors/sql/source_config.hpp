@@ -23,4 +23,8 @@ namespace moldau::connectors::sql {
 void put_tables(const std::vector<table_name>& tables, connect::properties& to);
 [[nodiscard]] std::vector<table_name> get_tables(const connect::settings& from);
 
+/// A warning about the excluded tables that match nothing; empty if there are none.
+/// Errors: with `moldau.strict.masks=true`, an entry that only lacks a table's schema or case.
+[[nodiscard]] result<std::string> check_exclusions(database& from, const connect::settings& with);
+
 }  // namespace moldau::connectors::sql

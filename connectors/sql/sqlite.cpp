@@ -378,6 +378,10 @@ class sqlite_database final : public database {
     return out;
   }
 
+  result<std::vector<std::string>> defaulted_columns(const table_name& of) override {
+    return query_texts("SELECT name FROM pragma_table_info(?) WHERE upper(dflt_value) <> 'NULL'", {value(of.name)});
+  }
+
   result<std::int64_t> now_us() override {
     MOLDAU_TRY_ASSIGN(const auto rows, query("SELECT strftime('%Y-%m-%d %H:%M:%f', 'now')", {}, 0));
     MOLDAU_TRY_ASSIGN(const row one, rows->next());

@@ -100,7 +100,7 @@ std::optional<value> sqlite_times::read(const value& stored, column_type as) con
   // Java's driver writes a time of day as text with the date 1970-01-01.
   if (!us) us = parse_timestamp_us(stored.text());
   if (!us || *us < 0 || *us > us_per_day) return std::nullopt;
-  return value::time(static_cast<std::int32_t>(*us / 1000));
+  return value(*us);
 }
 
 result<value> fit_sqlite(const sqlite_times& times, const value& one, const column& into, bool may_round) {

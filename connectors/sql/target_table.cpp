@@ -45,8 +45,12 @@ result<value> column_parameter(const database& to, value given, const layout_fie
     given = field.type.default_value().value_or(value());
   }
   if (field.is_timestamp && given.kind() == value_kind::int64) {
-    if (options.has_nanoseconds && given.integer() % 1000 != 0 && !options.may_round) return refuse_rounding(into);
-    const std::int64_t us = options.has_nanoseconds ? floor_divide(given.integer(), 1000) : given.integer();
+    const bool has_nanoseconds = options.timestamp_unit_ns == 1;
+    if (has_nanoseconds && given.integer() % 1000 != 0 && !options.may_round) return refuse_rounding(into);
+    std::int64_t us = floor_divide(given.integer(), 1000);
+    if (!has_nanoseconds && __builtin_mul_overflow(given.integer(), options.timestamp_unit_ns / 1000, &us)) {
+      return refuse_value(into, "a time this far from 1970");
+    }
     if (is_infinite(us)) {
       given = value::timestamp(us > 0 ? infinity_ms : minus_infinity_ms);
     } else if (us > time_limit_us || us < -time_limit_us) {
@@ -133,6 +137,10 @@ result<void> row_statement::convert(const database& to, const record_layout& lay
   out.clear();
   out.reserve(parameters.size());
   for (std::size_t i = 0; i < parameters.size(); ++i) {
+    if (parameters[i] == null_parameter) {
+      out.emplace_back();
+      continue;
+    }
     MOLDAU_TRY_ASSIGN(value fitted, column_parameter(to, layout.value_of(one, options, parameters[i]),
                                                      layout.fields()[parameters[i]], columns[i], options));
     out.push_back(std::move(fitted));
@@ -150,6 +158,7 @@ result<void> target_table::look(database& to) {
   columns_ = std::move(found);
   unique_keys_.reset();
   inexact_columns_.reset();
+  defaulted_columns_.reset();
   return {};
 }
 
@@ -225,6 +234,7 @@ result<void> target_table::create(database& to, const record_layout& layout, con
   if (show_change_) {
     show_change_(statement);
     inexact_columns_ = std::vector<inexact_column>();
+    defaulted_columns_ = std::vector<std::string>();
     std::vector<std::string>& primary_key = unique_keys_.emplace(1).front();
     for (const layout_field& one : layout.fields()) {
       if (one.type) columns_->push_back(planned_column(to, one));
@@ -348,6 +358,22 @@ result<std::vector<inexact_column>> target_table::inexact_keys(database& to, con
   return out;
 }
 
+result<std::vector<const column*>> target_table::clearable_columns(database& to,
+                                                                   const std::vector<const column*>& written,
+                                                                   const sink_options& options) {
+  std::vector<const column*> out;
+  for (const column& one : *columns_) {
+    if (!one.is_nullable || one.is_in_key || one.is_generated || std::ranges::count(written, &one) > 0) continue;
+    const auto is_its_field = [&](const std::string& name) { return find(name) == &one; };
+    if (!options.value_fields.empty() && std::ranges::none_of(options.value_fields, is_its_field)) continue;
+    if (!defaulted_columns_) {
+      MOLDAU_TRY_ASSIGN(defaulted_columns_, to.defaulted_columns(name_));
+    }
+    if (std::ranges::count(*defaulted_columns_, one.name) == 0) out.push_back(&one);
+  }
+  return out;
+}
+
 result<row_statement> target_table::statement_for(database& to, const record_layout& layout,
                                                   const sink_options& options) {
   MOLDAU_TRY_ASSIGN(const bool is_there, exists(to, options));
@@ -411,6 +437,14 @@ result<row_statement> target_table::statement_for(database& to, const record_lay
     (one.is_key ? keys : others).push_back(target->name);
     (one.is_key ? key_indexes : other_indexes).push_back(i);
   }
+  if (options.mode != insert_mode::insert && !layout.is_delete() && options.clears_missing_fields == true) {
+    MOLDAU_TRY_ASSIGN(const auto cleared, clearable_columns(to, targets, options));
+    for (const column* const one : cleared) {
+      others.push_back(one->name);
+      other_indexes.push_back(targets.size());
+      targets.push_back(one);
+    }
+  }
   const auto assignments = [&](const std::vector<std::string>& names, const char* between, std::size_t first) {
     std::string out;
     for (std::size_t i = 0; i < names.size(); ++i) {
@@ -422,7 +456,7 @@ result<row_statement> target_table::statement_for(database& to, const record_lay
   out.table = name_;
   const auto add_parameters = [&](const std::vector<std::size_t>& indexes) {
     for (const std::size_t one : indexes) {
-      out.parameters.push_back(one);
+      out.parameters.push_back(one < layout.fields().size() ? one : row_statement::null_parameter);
       out.columns.push_back(*targets[one]);
     }
   };

@@ -2,6 +2,7 @@
 
 #include <cstddef>
 #include <functional>
+#include <limits>
 #include <optional>
 #include <set>
 #include <string>
@@ -14,6 +15,9 @@ namespace moldau::connectors::sql {
 
 /// A statement for the records of a layout, and which of their values are its parameters.
 struct row_statement {
+  /// Stands in `parameters` for a column that becomes null because the record lacks its field.
+  static constexpr std::size_t null_parameter = std::numeric_limits<std::size_t>::max();
+
   /// Empty: there is nothing to do.
   std::string text;
   table_name table;
@@ -60,6 +64,9 @@ class target_table {
                                                 const std::vector<std::string>& others);
   /// Those of `keys` that the table compares inexactly.
   result<std::vector<inexact_column>> inexact_keys(database& to, const std::vector<std::string>& keys);
+  /// The columns outside `written` that `clear.missing.fields` sets to null. One with a default may be the table's own.
+  result<std::vector<const column*>> clearable_columns(database& to, const std::vector<const column*>& written,
+                                                       const sink_options& options);
   [[nodiscard]] const column* find(std::string_view field) const;
   result<std::string> column_text(const database& to, const layout_field& field, const sink_options& options) const;
 
@@ -68,6 +75,7 @@ class target_table {
   std::optional<std::vector<column>> columns_;
   std::optional<std::vector<std::vector<std::string>>> unique_keys_;
   std::optional<std::vector<inexact_column>> inexact_columns_;
+  std::optional<std::vector<std::string>> defaulted_columns_;
   bool is_view_ = false;
   bool is_created_ = false;
   /// The columns that `drop_not_null` has tried.

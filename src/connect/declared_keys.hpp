@@ -7,6 +7,8 @@
 #include <string>
 #include <string_view>
 
+#include "data/opt_in_settings.hpp"
+
 /// The names that a connector's configuration may have. The worker and `moldau apply` warn of all others.
 namespace moldau::connect {
 
@@ -23,14 +25,16 @@ inline constexpr auto chain_list_keys = std::to_array<std::string_view>({"transf
   return std::ranges::any_of(converter_role_keys, is_prefix) || std::ranges::any_of(chain_list_keys, is_prefix);
 }
 
-/// A declared name that ends with "*" stands for all that begin like it. Client overrides need no declaration.
+/// A declared name that ends with "*" stands for all that begin like it. Client overrides and moldau's own
+/// settings need no declaration.
 [[nodiscard]] inline bool is_declared_key(const std::set<std::string, std::less<>>& declared, std::string_view name) {
   constexpr auto overrides =
       std::to_array<std::string_view>({"producer.override.*", "consumer.override.*", "admin.override.*"});
   const auto matches = [&](std::string_view one) {
     return one.ends_with('*') ? name.starts_with(one.substr(0, one.size() - 1)) : name == one;
   };
-  return std::ranges::any_of(overrides, matches) || std::ranges::any_of(declared, matches);
+  return std::ranges::any_of(overrides, matches) || std::ranges::any_of(data::opt_in::all, matches) ||
+         std::ranges::any_of(declared, matches);
 }
 
 }  // namespace moldau::connect

@@ -8,9 +8,11 @@
 #include <utility>
 
 #include "connect/connector_keys.hpp"
+#include "connect/edition.hpp"
 #include "connect/tasks/exactly_once.hpp"
 #include "connect/tasks/topic_ids.hpp"
 #include "data/backoff.hpp"
+#include "data/opt_in_settings.hpp"
 
 namespace moldau::connect {
 namespace {
@@ -23,6 +25,7 @@ std::string task_class(std::string_view connector_class) {
 
 constexpr std::int64_t make_tasks_retry_ms = 250;
 constexpr std::int64_t make_tasks_retry_max_ms = 60'000;
+constexpr std::int64_t connector_start_retry_max_ms = 5'000;
 
 rt::task<void> store_topic_ids(offset_store& store, std::string owner, std::vector<source_offset> ids,
                                std::shared_ptr<std::promise<result<void>>> done) {
@@ -371,6 +374,7 @@ rt::task<void> herder::start_connector(connector_slot& slot, configured_connecto
   // Not into the slot itself: the core looks at that meanwhile.
   const plugin* type = nullptr;
   std::unique_ptr<loaded_connector> made;
+  bool retries_outages = false;
   auto config = std::make_shared<resolved_config>();
   // The connector's threads read it for their log lines. It is complete before the first of them starts.
   slot.config = config;
@@ -385,7 +389,9 @@ rt::task<void> herder::start_connector(connector_slot& slot, configured_connecto
     }
     made = type->make_connector();
     if (!made) return fatal("the plug-in couldn't make a connector");
-    return made->start(config->values(), slot.host);
+    const settings with({}, with_edition(in_.config, *type, config->values()));
+    retries_outages = with.flag(data::opt_in::retry_outages);
+    return made->start(with.all(), slot.host);
   });
   if (!done) done = fail(done.error().code, config->hide_in(done.error().message));
   slot.type = type;
@@ -394,6 +400,17 @@ rt::task<void> herder::start_connector(connector_slot& slot, configured_connecto
   const std::string version = slot.type != nullptr ? slot.type->version : "";
   if (done) {
     tell(slot.name, "RUNNING", {}, version);
+    slot.retry_ms = make_tasks_retry_ms;
+    co_return;
+  }
+  if (retries_outages && done.error().retriable()) {
+    co_await stop_connector(slot);
+    log_.warn("[{}] can't start yet: {}", slot.name, done.error().message);
+    tell(slot.name, "RUNNING", fmt::format("Stalled: {}\n", done.error().message), version);
+    if (is_stopping_) co_return;
+    slot.retry = in_.home.post_at(in_.home.now() + std::chrono::milliseconds(slot.retry_ms),
+                                  [this, name = slot.name] { look_at(name); });
+    slot.retry_ms = data::backoff_ms(slot.retry_ms, 1, connector_start_retry_max_ms);
     co_return;
   }
   log_.error("[{}] couldn't start: {}", slot.name, done.error().message);
@@ -428,7 +445,10 @@ rt::task<result<void>> herder::make_tasks(connector_slot& slot) {
     MOLDAU_TRY_ASSIGN(std::vector<properties> tasks, slot.running->task_configs(most));
     MOLDAU_TRY_ASSIGN(const properties resolved, in_.resolve(raw));
     const config_definition keys = slot.type->definition();
+    const properties of_edition = edition_defaults(in_.config, *slot.type, resolved);
     for (properties& one : tasks) {
+      // Each task applies the edition itself.
+      for (const auto& [key, text] : of_edition) one.erase(key);
       // As in Kafka Connect, only what somebody wrote is kept: a later release may have better defaults.
       for (const config_key& key : keys) {
         const auto same = one.find(key.name);
@@ -522,6 +542,18 @@ rt::task<void> herder::start_task(task_slot& slot, const configured_connector& a
     }
   } else if (ready) {
     ready = co_await in_.topic_ids.catch_up();
+  }
+  if (ready) {
+    const bool has_progress = env.connector->kind == abi::plugin_kind::source
+                                  ? !slot.offsets->all().empty()
+                                  : !in_.topic_ids.table().all_of(topic_ids_owner(slot.id.connector)).empty();
+    auto note =
+        co_await apply_edition(in_.config, *env.connector, slot.id.connector, has_progress, in_.topic_ids, env.config);
+    if (note) {
+      env.edition_note = *std::move(note);
+    } else {
+      ready = std::unexpected(note.error());
+    }
   }
   slot.type = env.connector;
   if (!ready && ready.error().code == errc::timed_out) {

@@ -167,6 +167,14 @@ std::function<result<bool>(const properties&)> question(decltype(abi::plugin::su
   };
 }
 
+result<sink_declaration> read_declaration(const abi::plugin& of, const properties& given) {
+  const auto pairs = lend_pairs(given);
+  sink_declaration out;
+  MOLDAU_TRY(detail::to_result(
+      of.declare_sink(pairs.data(), pairs.size(), reinterpret_cast<std::uint8_t*>(&out), sizeof out)));
+  return out;
+}
+
 plugin from_library(const abi::plugin& raw) {
   plugin out{.kind = static_cast<abi::plugin_kind>(raw.kind),
              .class_name = std::string(detail::view(raw.class_name)),
@@ -182,6 +190,9 @@ plugin from_library(const abi::plugin& raw) {
       if (raw.size > offsetof(abi::plugin, defines_transactions)) {
         out.supports_exactly_once = question(raw.supports_exactly_once);
         out.defines_transactions = question(raw.defines_transactions);
+      }
+      if (raw.size > offsetof(abi::plugin, declare_sink) && raw.declare_sink != nullptr) {
+        out.declare_sink = [&raw](const properties& given) { return read_declaration(raw, given); };
       }
       break;
     case abi::plugin_kind::transform:

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "moldau/connect/connector.hpp"
+#include "moldau/connect/sink_declaration.hpp"
 #include "moldau/connect/transform.hpp"
 
 namespace moldau::connect {
@@ -82,6 +83,10 @@ struct plugin {
   /// Of a source, for these properties. Null if its class doesn't say.
   std::function<result<bool>(const properties&)> supports_exactly_once = {};
   std::function<result<bool>(const properties&)> defines_transactions = {};
+  /// Of a sink, for these properties. It gives the defaults if the class declares nothing.
+  std::function<result<sink_declaration>(const properties&)> declare_sink = [](const properties&) {
+    return result<sink_declaration>();
+  };
   /// A converter of headers, of keys and values, or of all.
   bool is_for_headers = true;
   bool is_for_records = true;

@@ -36,8 +36,10 @@ abi::host preview_host(environment& env) {
           .fail = [](void* self, std::int32_t, abi::text why) { of(self).say(severity::error, detail::view(why)); },
           .stored_offset =
               [](void* self, const abi::value* query) {
-                const std::string_view text = value::borrowed(*query)[note_query].text();
-                if (!text.empty()) of(self).say(severity::warning, text);
+                for (const std::string_view key : {note_query, warning_query}) {
+                  const std::string_view text = value::borrowed(*query)[key].text();
+                  if (!text.empty()) of(self).say(severity::warning, text);
+                }
                 return abi::value{};
               },
           .pause = [](void*, abi::text, std::int32_t) {},
@@ -133,6 +135,7 @@ class source_preview {
       return value_.convert(one->topic, one->value_schema, one->value);
     }));
     if (!key || !content) return {};
+    value_.report_encoded_decimals(status_);
     if (topics_.insert(one->topic).second) {
       to_.remark(fmt::format("The first record of {} would be stored as:\n  key:   {}\n  value: {}", one->topic,
                              stored_text(*key), stored_text(*content)));

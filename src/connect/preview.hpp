@@ -23,7 +23,8 @@ struct preview_output {
 
 /// Reads the first records of a sink's topics without joining its group, and shows them as the sink would get them. A
 /// sink that offers a dry run shows its tables and rows instead. Nothing is written. Blocks.
-/// Errors: those that would fail the task. Topics that can't be read only cause a remark.
-[[nodiscard]] result<void> preview_sink(environment& env, std::size_t records_max, const preview_output& to);
+/// Errors: those that would fail the task. Topics that can't be read only cause a remark, unless `is_strict`.
+[[nodiscard]] result<void> preview_sink(environment& env, std::size_t records_max, bool is_strict,
+                                        const preview_output& to);
 
 }  // namespace moldau::connect

@@ -10,11 +10,10 @@
 #include <utility>
 #include <vector>
 
-#include "connect/converters/record_converter.hpp"
 #include "connect/plain_trace.hpp"
 #include "connect/preview.hpp"
 #include "connect/sink_inspector.hpp"
-#include "connect/tasks/chain.hpp"
+#include "connect/tasks/sink_pipeline.hpp"
 #include "connect/tasks/topic_rules.hpp"
 #include "data/json.hpp"
 #include "data/logical_types.hpp"
@@ -28,20 +27,17 @@ constexpr std::chrono::milliseconds preview_poll_time{200};
 
 class sink_preview {
  public:
-  sink_preview(environment& env, std::size_t records_max, const preview_output& to)
-      : env_(env), records_max_(records_max), to_(to), status_(env), errors_(env, status_) {}
+  sink_preview(environment& env, std::size_t records_max, bool is_strict, const preview_output& to)
+      : env_(env), records_max_(records_max), is_strict_(is_strict), to_(to), status_(env), errors_(env, status_) {}
 
   result<void> run() {
     if (const auto opened = open_topics(); !opened) {
-      to_.remark("No records are shown, because the topics can't be read: " + opened.error().message);
-      return {};
+      return give_up("No records are shown, because the topics can't be read: " + opened.error().message);
     }
     MOLDAU_TRY(errors_.start());
-    MOLDAU_TRY_ASSIGN(chain_, transform_chain::make(*env_.known, env_.config));
-    MOLDAU_TRY_ASSIGN(key_, make_converter(env_, "key.converter"));
-    MOLDAU_TRY_ASSIGN(value_, make_converter(env_, "value.converter"));
-    MOLDAU_TRY_ASSIGN(header_, make_converter(env_, "header.converter"));
-    rows_ = make_sink_rows(env_, value_, [this](const std::string& advice) { to_.remark(advice); });
+    MOLDAU_TRY(pipeline_.start(to_.remark));
+    for (const auto& [partition, end] : ends_)
+      pipeline_.register_partition(partition.topic, partition.partition.value());
     result<void> done = start_dry_run();
     if (done) done = read();
     if (task_) task_->stop();
@@ -49,6 +45,13 @@ class sink_preview {
   }
 
  private:
+  /// For a preview that can't be completed, although the sink may be right.
+  result<void> give_up(std::string why) const {
+    if (is_strict_) return fatal(std::move(why));
+    to_.remark(why);
+    return {};
+  }
+
   result<std::vector<std::string>> find_topics(const client::client_options& options) const {
     const settings with({}, env_.config);
     const std::string_view pattern = detail::trim(with.text("topics.regex"));
@@ -88,10 +91,11 @@ class sink_preview {
                                       return errors_.give_up(stage::task_put, env_.connector->class_name, current_,
                                                              why);
                                     }};
+    options.warn = [this](std::string_view subject, std::string_view text) { status_.warn(subject, text); };
     for (const auto& [partition, end] : ends_) options.partitions.insert(partition);
     const auto positions = inspector_.emplace(std::move(options)).read_positions(*env_.connector, env_.config);
     if (!positions) {
-      to_.remark("warning: the sink's positions in its target can't be read: " + positions.error().message);
+      MOLDAU_TRY(give_up("warning: the sink's positions in its target can't be read: " + positions.error().message));
     } else if (std::ranges::any_of(*positions, [&](const auto& one) { return ends_.contains(one.first); })) {
       to_.remark(fmt::format("The target has positions of a sink named {}, so it may skip these first records.",
                              env_.id.connector));
@@ -105,10 +109,7 @@ class sink_preview {
   result<void> read() {
     while (!is_done() && !ends_.empty()) {
       const auto got = consumer_->poll(preview_poll_time).get();
-      if (!got) {
-        to_.remark("warning: the topics can't be read: " + got.error().message);
-        return {};
-      }
+      if (!got) return give_up("warning: the topics can't be read: " + got.error().message);
       for (const client::record_batch& batch : got->batches) {
         for (const record_view& raw : batch.records()) {
           current_ = {batch.topic(), batch.partition().value(), &raw};
@@ -121,6 +122,8 @@ class sink_preview {
     }
     if (const std::int64_t skipped = env_.counts->skipped; skipped > 0) {
       to_.remark(fmt::format("warning: errors.tolerance=all would skip {} of these records", skipped));
+    } else if (passed_ == 0 && !ends_.empty() && env_.wishes->is_stopping()) {
+      return give_up("No record has reached the sink within the time limit.");
     } else if (passed_ == 0) {
       to_.remark("No record would reach the sink yet.");
     }
@@ -133,42 +136,30 @@ class sink_preview {
   }
 
   result<void> show(const record_view& raw) {
-    MOLDAU_TRY_ASSIGN(auto key, errors_.run(stage::key_converter, key_.class_name, current_,
-                                            [&] { return convert_part(*key_.by, current_.topic, raw, raw.key); }));
-    if (!key) return {};
-    MOLDAU_TRY_ASSIGN(auto content, errors_.run(stage::value_converter, value_.class_name, current_, [&] {
-      return convert_part(*value_.by, current_.topic, raw, raw.value);
-    }));
-    if (!content) return {};
-    MOLDAU_TRY_ASSIGN(const auto is_kept, errors_.run(stage::value_converter, value_.class_name, current_,
-                                                      [&] { return rows_.open(current_.topic, raw, *key, *content); }));
-    if (!is_kept.value_or(false)) return {};
-    MOLDAU_TRY_ASSIGN(auto whole, make_sink_record(current_, *std::move(key), *std::move(content), header_, errors_));
-    if (!whole) return {};
-    MOLDAU_TRY_ASSIGN(auto one, chain_->apply(*std::move(whole), errors_, current_));
-    if (!one) return {};
-    rows_.finish(raw, *one);
+    pending_records rows;
+    MOLDAU_TRY(pipeline_.add(pipeline_.register_partition(current_.topic, current_.partition), current_.partition, raw,
+                             std::nullopt, rows));
+    MOLDAU_TRY(pipeline_.flush(rows));
+    if (rows.all().empty()) return {};
     ++passed_;
-    if (task_) return task_->put(std::span<const record>(&*one, 1));
-    to_.show(data::to_json(value::map({{"topic", one->topic},
-                                       {"key", data::to_readable(one->key_schema, one->key)},
-                                       {"value", data::to_readable(one->value_schema, one->value)}})));
+    if (task_) return task_->put(rows.all());
+    const record one = detail::to_record(rows.all().front());
+    to_.show(data::to_json(value::map({{"topic", one.topic},
+                                       {"key", data::to_readable(one.key_schema, one.key)},
+                                       {"value", data::to_readable(one.value_schema, one.value)}})));
     return {};
   }
 
   environment& env_;
   std::size_t records_max_;
+  bool is_strict_;
   const preview_output& to_;
   task_status status_;
   error_handler errors_;
   std::optional<client::consumer> consumer_;
   /// Of the partitions that have more records.
   std::map<topic_partition, offset> ends_;
-  std::optional<transform_chain> chain_;
-  named_converter key_;
-  named_converter value_;
-  named_converter header_;
-  sink_rows rows_;
+  sink_pipeline pipeline_{env_, errors_};
   std::optional<sink_inspector> inspector_;
   std::unique_ptr<loaded_task> task_;
   handled_record current_;
@@ -177,12 +168,12 @@ class sink_preview {
 
 }  // namespace
 
-result<void> preview_sink(environment& env, std::size_t records_max, const preview_output& to) {
+result<void> preview_sink(environment& env, std::size_t records_max, bool is_strict, const preview_output& to) {
   // Skipped records are logged instead of being sent to the dead-letter topic.
   env.config.erase("errors.deadletterqueue.topic.name");
   env.config["errors.log.enable"] =
       detail::trim(settings({}, env.config).text("errors.tolerance")) == "all" ? "true" : "false";
-  auto done = sink_preview(env, records_max, to).run();
+  auto done = sink_preview(env, records_max, is_strict, to).run();
   if (!done) done.error().message = plain_trace(done.error().message);
   return done;
 }

@@ -1,4 +1,5 @@
 #include "connect/sink_inspector.hpp"
+#include "connect/tasks/status.hpp"
 
 #include <algorithm>
 #include <string_view>
@@ -38,17 +39,13 @@ sink_inspector::sink_inspector(options with) : options_(std::move(with)) {
            .is_preview = [](void*) { return 1; }};
 }
 
-bool sink_inspector::supports(const plugin& type) {
-  static constexpr std::string_view classes[] = {
-      "io.confluent.connect.jdbc.JdbcSinkConnector", "io.confluent.connect.s3.S3SinkConnector",
-      "io.aiven.kafka.connect.s3.AivenKafkaConnectS3SinkConnector", "org.apache.iceberg.connect.IcebergSinkConnector",
-      "com.clickhouse.kafka.connect.ClickHouseSinkConnector"};
-  return std::ranges::count(classes, type.class_name) > 0;
+bool sink_inspector::supports(const plugin& type, const properties& config) {
+  return type.declare_sink(config).value_or(sink_declaration()).allows_preview;
 }
 
 result<std::map<topic_partition, std::int64_t>> sink_inspector::read_positions(const plugin& type,
                                                                                const properties& config) {
-  if (!supports(type)) return positions_;
+  if (!supports(type, config)) return positions_;
   const auto connector = type.make_connector();
   if (!connector) return fatal("the plug-in couldn't make a connector");
   const result<void> started = connector->start(config, host_);
@@ -61,6 +58,9 @@ value sink_inspector::respond(const value& query) {
   const std::string_view name = query["query"].text();
   if (name == "dry_run") offers_dry_run_ = true;
   if (name == "show" && options_.show) options_.show(std::string(query["line"].text()));
+  if (const std::string_view text = query[warning_query].text(); !text.empty() && options_.warn) {
+    options_.warn(query["subject"].text(), text);
+  }
   if (name != "partitions") return {};
   std::vector<value> out;
   for (const topic_partition& one : options_.partitions) {

@@ -5,6 +5,7 @@
 #include <map>
 #include <set>
 #include <string>
+#include <string_view>
 
 #include "connect/plugins.hpp"
 #include "moldau/core/topic_partition.hpp"
@@ -20,14 +21,15 @@ class sink_inspector {
     /// These two take the changes and the refusals of a dry run.
     std::function<void(const std::string&)> show = {};
     std::function<result<void>(const error&)> refuse = {};
+    std::function<void(std::string_view subject, std::string_view text)> warn = {};
   };
 
   explicit sink_inspector(options with);
   sink_inspector(const sink_inspector&) = delete;
   sink_inspector& operator=(const sink_inspector&) = delete;
 
-  /// Only these stock sinks are ever started for an inspection. Another plug-in might change its target.
-  [[nodiscard]] static bool supports(const plugin& type);
+  /// Only a sink that declares `allows_preview` is started for an inspection. Another one might change its target.
+  [[nodiscard]] static bool supports(const plugin& type, const properties& config);
 
   /// The next offsets that the sink keeps in its target; none for other sinks. Blocks.
   [[nodiscard]] result<std::map<topic_partition, std::int64_t>> read_positions(const plugin& type,

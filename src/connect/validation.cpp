@@ -7,6 +7,7 @@
 #include <set>
 #include <tuple>
 
+#include "connect/edition.hpp"
 #include "connect/setting_secrets.hpp"
 #include "connect/tasks/chain.hpp"
 #include "connect/tasks/environment.hpp"
@@ -538,6 +539,10 @@ result<validation> check_connector(plugins& known, const worker_config& worker, 
     const bool is_version = one.key.name.ends_with("version");
     one.key.default_value = is_version ? std::string(kafka_release) : std::string(worker.text(one.key.name));
     one.key.type = is_version ? config_type::string : config_type::class_name;
+  }
+  // Kafka Connect's clients get the list that they know, unless the configuration has more.
+  for (config_key& key : opt_in_keys()) {
+    if (config.contains(key.name)) common.push_back({.key = std::move(key)});
   }
   check_keys(std::move(common), config, out);
   for (const char* role : {"key.converter", "value.converter", "header.converter"}) {

@@ -6,6 +6,7 @@
 #include <optional>
 
 #include "data/json.hpp"
+#include "data/marked_times.hpp"
 #include "sql/inference.hpp"
 #include "sql/numbers.hpp"
 
@@ -58,9 +59,51 @@ result<value> to_typed(const connect::schema& type, const value& from) {
   return type.type() == array ? value::array(items) : value::structure(type, items);
 }
 
+/// Marks the times in a computed value that goes on without its schema.
+value mark_times(const connect::schema& type, const value& from) {
+  if (!type || from.is_null()) return from;
+  if (type.type() == connect::schema_type::array) {
+    std::vector<value> items;
+    for (const value& item : from.items()) items.push_back(mark_times(type.items(), item));
+    return value::array(items);
+  }
+  if (type.type() == connect::schema_type::structure && from.map_size() == type.field_count()) {
+    std::vector<value::entry> entries(from.map_size());
+    for (std::size_t i = 0; i < entries.size(); ++i)
+      entries[i] = {from.map_key(i), mark_times(type.field_type(i), from.map_value(i))};
+    return value::map(entries);
+  }
+  // The engine writes TIMESTAMP_MS without a zone.
+  const bool is_local = type.name() == connect::timestamp_name;
+  return data::mark_time(is_local ? data::logical_kind::local_timestamp : data::logical_type_of(type).kind, from);
+}
+
+result<std::string> to_topic(const value& from) {
+  if (!from.text().empty()) return std::string(from.text());
+  return fail(errc::invalid_record, "_topic must be a text that isn't empty; coalesce(..., _topic) keeps the topic");
+}
+
+/// Nothing for a null. A number counts milliseconds, and a time without a zone is in UTC.
+result<std::optional<std::int64_t>> to_timestamp_ms(const connect::typed_value& from) {
+  using enum data::logical_kind;
+  if (from.value.is_null()) return std::nullopt;
+  data::logical_type logical = data::logical_type_of(from.schema);
+  if (logical.kind == none) logical = {instant, 3};
+  const bool is_text = from.value.kind() == connect::value_kind::string;
+  auto read = data::read_time(logical, from.value);
+  if (!read && is_text) read = data::read_time({local_timestamp, 9}, from.value);
+  if (!read && is_text) read = data::read_time({date, 0}, from.value);
+  if (read && read->seconds >= 0 && logical.kind != time && logical.kind != duration) {
+    read->nanoseconds -= read->nanoseconds % 1'000'000;
+    if (const auto ms = read->count(3)) return ms;
+  }
+  return fail(errc::invalid_record, "_timestamp must be a time from 1970 on, or a BIGINT of milliseconds");
+}
+
 bool keeps_value(const selected_item& item) {
-  return item.target == record_part::key || (item.is == selected_item::kind::star && item.path.empty() &&
-                                             item.excluded.empty() && item.renamed.empty() && item.replaced.empty());
+  return item.target == record_part::key || item.target > record_part::value ||
+         (item.is == selected_item::kind::star && item.path.empty() && item.excluded.empty() && item.renamed.empty() &&
+          item.replaced.empty());
 }
 
 }  // namespace
@@ -146,6 +189,7 @@ result<void> record_builder::reshape(connect::record& one, const computed_row& r
   std::vector<output> cells;
   for (std::size_t i = 0; i < row.cells.size(); ++i) {
     connect::typed_value& cell = cells.emplace_back(output{row.columns[i].name, {{}, row.cells[i]}}).content;
+    if (!one.value_schema && marks_times_) cell.value = mark_times(row.columns[i].schema, cell.value);
     if (!one.value_schema) continue;
     cell.schema = row.columns[i].schema;
     MOLDAU_TRY_ASSIGN(cell.value, to_typed(cell.schema, row.cells[i]));
@@ -155,6 +199,8 @@ result<void> record_builder::reshape(connect::record& one, const computed_row& r
   const field_view root{{}, one.value_schema, one.value};
   std::optional<connect::typed_value> key;
   std::optional<connect::typed_value> content;
+  std::optional<std::string> topic;
+  std::optional<std::int64_t> timestamp_ms;
   fields_.clear();
   for (const selected_item& item : plan.items) {
     if (item.is == star) {
@@ -166,6 +212,10 @@ result<void> record_builder::reshape(connect::record& one, const computed_row& r
       if (!item.name.empty()) selected.name = item.name;
       if (item.target == record_part::row) {
         fields_.push_back(std::move(selected));
+      } else if (item.target == record_part::topic) {
+        MOLDAU_TRY_ASSIGN(topic, to_topic(selected.content.value));
+      } else if (item.target == record_part::timestamp) {
+        MOLDAU_TRY_ASSIGN(timestamp_ms, to_timestamp_ms(selected.content));
       } else {
         (item.target == record_part::key ? key : content) = std::move(selected.content);
       }
@@ -176,6 +226,8 @@ result<void> record_builder::reshape(connect::record& one, const computed_row& r
   if (!content && !is_value_kept) {
     MOLDAU_TRY_ASSIGN(content, make_value(one.value_schema));
   }
+  if (topic) one.topic = *std::move(topic);
+  if (timestamp_ms) one.timestamp_ms = timestamp_ms;
   if (key) {
     one.key_schema = std::move(key->schema);
     one.key = std::move(key->value);

@@ -11,11 +11,13 @@
 
 namespace moldau::sql {
 
-/// Gives a record the key and the value that a query selects. They have schemas if the record's value had one.
+/// Gives a record the key, value, topic and timestamp that a query selects. The first two have schemas if the record's
+/// value had one.
 class record_builder {
  public:
-  /// `query` must outlive the builder.
-  explicit record_builder(record_query& query) : query_(query) {}
+  /// `query` must outlive the builder. With `marks_times`, computed times keep their types in a record without a
+  /// schema.
+  explicit record_builder(record_query& query, bool marks_times = false) : query_(query), marks_times_(marks_times) {}
 
   /// Errors: `invalid_record`; the record is then unchanged.
   [[nodiscard]] result<void> reshape(connect::record& one, const computed_row& row);
@@ -40,6 +42,7 @@ class record_builder {
   [[nodiscard]] connect::schema find_schema(const connect::schema& input);
 
   record_query& query_;
+  bool marks_times_;
   std::vector<output> fields_;
   std::deque<cached_schema> schemas_;
 };

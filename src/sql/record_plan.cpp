@@ -166,9 +166,13 @@ class record_planner {
     if (item.is == computed && item.name.empty())
       return refuse_query("each computed column needs a name, as in price * 2 AS total");
     item.target = find_record_part(item.name);
-    if (item.target > record_part::value)
+    const bool is_routing = item.target == record_part::topic || item.target == record_part::timestamp;
+    // Without AS, `SELECT *, _topic` is meant to add a field.
+    if (item.target > record_part::value && (!is_routing || node["alias"].text().empty()))
       return refuse_query(fmt::format(
-          "the query can set _key and _value, but not {}; give that column another name with AS", item.name));
+          "the query can set _key, _value, _topic and _timestamp with AS. To add {} as a field, give that column "
+          "another name with AS",
+          item.name));
     aliases_.insert(fold_case(node["alias"].text()));
     plan_.items.push_back(std::move(item));
     return {};

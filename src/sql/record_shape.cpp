@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "data/json.hpp"
+#include "data/marked_times.hpp"
 #include "sql/inference.hpp"
 
 namespace moldau::sql {
@@ -54,6 +55,8 @@ void record_shape::add_sql(std::string_view text) {
 void record_shape::add_value(const connect::schema& schema, const connect::value& value) {
   if (!schema && value.is_null()) return add_sql({&null_marker, 1});
   if (!schema && value.kind() == connect::value_kind::array && value.items().empty()) return add_sql("[]");
+  if (!schema && data::marked_kind(value) != data::logical_kind::none)
+    return add_value(data::marked_time_type(value), value);
   if (const auto kind = find_plain_kind(schema, value)) {
     values.push_back({{}, value});
     key += static_cast<char>('a' + std::to_underlying(*kind));

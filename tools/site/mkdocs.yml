@@ -105,6 +105,7 @@ nav:
       - guide/streams/running.md
   - Connect:
       - guide/connect/index.md
+      - guide/connect/editions.md
       - guide/connect/runtime.md
       - guide/connect/exactly-once.md
       - guide/connect/transforms.md

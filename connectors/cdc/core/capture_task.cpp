@@ -49,7 +49,17 @@ result<std::vector<record>> capture_task::poll() {
     }
   }
   if (pending_error_ && writer_->empty()) return classify(*std::exchange(pending_error_, std::nullopt));
+  // A column may have been renamed for these records. They stay in the writer until that is known.
+  if (const result<void> checked = writer_->empty() ? result<void>() : check_exclusions(); !checked) {
+    return classify(checked.error());
+  }
   return writer_->take(*context_);
+}
+
+result<void> capture_task::check_exclusions() {
+  if (!exclusions_.is_due(options_)) return {};
+  MOLDAU_TRY_ASSIGN(const std::vector<listed_column> all, list_columns());
+  return exclusions_.run(options_, all, *note_);
 }
 
 std::unexpected<error> capture_task::classify(const error& why) {
@@ -98,6 +108,7 @@ result<void> capture_task::open_reader() {
   if (!is_streaming_ && !context_->is_preview() && !std::exchange(has_waited_, true)) {
     if (!context_->wait_ms(options_.all.integer("snapshot.delay.ms"))) return {};
   }
+  MOLDAU_TRY(check_exclusions());
   MOLDAU_TRY(incremental_->restore(offset));
   result<reader_pointer> opened = lost_position_  ? std::unexpected(*lost_position_)
                                   : is_streaming_ ? open_stream(offset)

@@ -24,7 +24,9 @@ class capture_task : public connect::source_task {
   [[nodiscard]] result<void> prepare(capture_options options, const config_definition& declared,
                                      connect::source_context& context, std::string_view connector,
                                      schema source_schema);
-  [[nodiscard]] capture_setup setup() const { return {options_, *context_, source_schema_, &topics_, note_.get()}; }
+  [[nodiscard]] capture_setup setup() const {
+    return {options_, *context_, source_schema_, &topics_, note_.get(), &exclusions_};
+  }
   [[nodiscard]] record_writer& writer() { return writer_.value(); }
 
   /// `offset` is null, or where the log is read from after the snapshot. With `is_passive` no log will be read, and
@@ -32,10 +34,13 @@ class capture_task : public connect::source_task {
   /// Errors: `position_lost` if the server no longer has the log from `offset` on.
   [[nodiscard]] virtual result<reader_pointer> open_snapshot(const value& offset, bool is_passive) = 0;
   [[nodiscard]] virtual result<reader_pointer> open_stream(const value& offset) = 0;
+  /// The columns of all tables, from a connection of its own.
+  [[nodiscard]] virtual result<std::vector<listed_column>> list_columns() = 0;
 
  private:
   [[nodiscard]] result<void> advance();
   [[nodiscard]] result<void> open_reader();
+  [[nodiscard]] result<void> check_exclusions();
   void add_progress();
   void run_heartbeat_action();
   [[nodiscard]] std::unexpected<error> classify(const error& why);
@@ -44,6 +49,7 @@ class capture_task : public connect::source_task {
   connect::source_context* context_ = nullptr;
   schema source_schema_;
   mutable name_collisions topics_;
+  mutable exclusion_check exclusions_;
   std::unique_ptr<task_note> note_;
   std::optional<record_writer> writer_;
   std::optional<incremental_snapshot> incremental_;

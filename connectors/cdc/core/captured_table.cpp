@@ -32,6 +32,7 @@ void capture_setup::warn_of_no_tables(const std::string& line) const {
 
 std::string capture_setup::register_topic(const table_id& table) const {
   if (note != nullptr) note->set("");
+  if (exclusions != nullptr) exclusions->add_table(table);
   std::string topic = topic_name(join({options.prefix, table.space, table.name}, options.delimiter));
   if (topics == nullptr) return topic;
   const std::string name = '"' + table.space + "\".\"" + table.name + '"';

@@ -5,6 +5,7 @@
 #include <span>
 #include <utility>
 
+#include "cdc/core/exclusion_check.hpp"
 #include "cdc/core/options.hpp"
 #include "common/name_collisions.hpp"
 #include "common/task_note.hpp"
@@ -38,6 +39,8 @@ struct capture_setup {
   name_collisions* topics = nullptr;
   /// The note in the task's status; may be null.
   task_note* note = nullptr;
+  /// May be null.
+  exclusion_check* exclusions = nullptr;
 
   /// Returns a captured table's topic. Warns if another table has it too.
   std::string register_topic(const table_id& table) const;

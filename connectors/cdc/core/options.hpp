@@ -5,7 +5,7 @@
 #include "cdc/core/field_type.hpp"
 #include "cdc/core/name_filter.hpp"
 #include "common/sql/endpoint.hpp"
-#include "common/sql/placeholder.hpp"
+#include "data/placeholder.hpp"
 
 /// The settings that all databases' connectors share.
 namespace moldau::connectors::cdc {
@@ -39,7 +39,7 @@ struct capture_options {
   type_modes modes;
   name_adjustment schema_names = name_adjustment::none;
   name_adjustment field_names = name_adjustment::none;
-  sql::value_placeholder placeholder;
+  data::value_placeholder placeholder;
   snapshot_mode snapshot = snapshot_mode::initial;
   pattern_list snapshot_tables;
   /// The letters of `skipped.operations`.

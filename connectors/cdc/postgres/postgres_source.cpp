@@ -2,6 +2,7 @@
 
 #include "cdc/postgres/postgres_readers.hpp"
 #include "cdc/postgres/postgres_slot.hpp"
+#include "data/opt_in_settings.hpp"
 
 namespace moldau::connectors::cdc {
 
@@ -105,7 +106,7 @@ std::vector<connect::config_mistake> postgres_source::check(const settings& with
   const auto to = postgres_access(with);
   add_setting_mistakes(out, with, definition(), !options ? &options.error() : !to ? &to.error() : nullptr);
   if (!to || !with.has("database.hostname") || !with.has("database.user") || !with.has("database.dbname")) return out;
-  if (const auto done = postgres_session::try_login(*to); !done) {
+  if (const auto done = postgres_session::try_login(*to); !done && !data::opt_in::waits_out(with, done.error())) {
     out.push_back({"database.hostname", "Could not connect: " + done.error().message});
   }
   return out;
@@ -137,6 +138,20 @@ result<capture_task::reader_pointer> postgres_source::open_snapshot(const value&
 result<capture_task::reader_pointer> postgres_source::open_stream(const value& offset) {
   auto out = open_postgres_stream(access_, setup(), offset, writer());
   has_used_slot_ = has_used_slot_ || out.has_value();
+  return out;
+}
+
+result<std::vector<listed_column>> postgres_source::list_columns() {
+  MOLDAU_TRY_ASSIGN(const auto session, postgres_session::open(access_, false, setup()));
+  MOLDAU_TRY_ASSIGN(
+      const text_rows rows,
+      session->query("SELECT nspname, relname, attname FROM pg_catalog.pg_attribute JOIN "
+                     "pg_catalog.pg_class c ON c.oid = attrelid JOIN pg_catalog.pg_namespace n ON n.oid = "
+                     "relnamespace WHERE relkind IN ('r', 'p') AND c.oid >= 16384 AND attnum > 0 AND NOT "
+                     "attisdropped"));
+  std::vector<listed_column> out;
+  out.reserve(rows.size());
+  for (const auto& row : rows) out.push_back({{row[0].value_or(""), row[1].value_or("")}, row[2].value_or("")});
   return out;
 }
 

@@ -16,6 +16,7 @@ class postgres_source final : public capture_task {
  private:
   result<reader_pointer> open_snapshot(const value& offset, bool is_passive) override;
   result<reader_pointer> open_stream(const value& offset) override;
+  result<std::vector<listed_column>> list_columns() override;
   [[nodiscard]] result<void> drop_slot() const;
 
   sql::access access_;

@@ -4,6 +4,7 @@
 
 #include "common/http/http_settings.hpp"
 #include "data/base64.hpp"
+#include "data/opt_in_settings.hpp"
 
 namespace moldau::connectors::s3 {
 namespace {
@@ -183,11 +184,11 @@ s3_options read_connection(const connect::settings& with, mistakes& out) {
   return options;
 }
 
-mistakes try_connection(s3_options options, const std::string& prefix) {
+mistakes try_connection(const connect::settings& with, s3_options options, const std::string& prefix) {
   options.http.request_timeout_ms = validation_timeout_ms;
   s3_client client(std::move(options), nullptr);
   const auto listed = client.list(prefix, "", 1);
-  if (listed) return {};
+  if (listed || data::opt_in::waits_out(with, listed.error())) return {};
   return {{client.suspect_key(), listed.error().message}};
 }
 

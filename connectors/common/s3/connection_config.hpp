@@ -12,7 +12,7 @@ void define_connection(connect::config_definition& to);
 /// Adds the mistakes that it finds to `out`.
 [[nodiscard]] s3_options read_connection(const connect::settings& with, mistakes& out);
 /// Lists `prefix` once, and names the setting at fault if that fails.
-[[nodiscard]] mistakes try_connection(s3_options options, const std::string& prefix);
+[[nodiscard]] mistakes try_connection(const connect::settings& with, s3_options options, const std::string& prefix);
 
 /// Whether each setting is valid by itself.
 [[nodiscard]] bool has_valid_values(const connect::config_definition& keys, const connect::settings& with);

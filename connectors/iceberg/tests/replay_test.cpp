@@ -149,6 +149,21 @@ TEST_F(IcebergReplay, ARewoundGroupSkipsTheHeldRecordsAndLogsIt) {
   EXPECT_THAT(running->worker.lines, Contains(HasSubstr("up to offset 9; skipping from offset 2")));
 }
 
+TEST_F(IcebergReplay, ANewTableWithTheOldOnesPropertiesIsWrittenWhole) {
+  produce(10);
+  expect_each_record_once();
+  fake_lake::table& table = lake->tables.at("db.t0");
+  fake_lake::table copy;
+  copy.schemas = table.schemas;
+  copy.specs = table.specs;
+  copy.properties = table.properties;
+  copy.last_column_id = table.last_column_id;
+  table = std::move(copy);
+  rewind(0);
+  produce(1);
+  expect_each_record_once();
+}
+
 TEST_F(IcebergReplay, ASkipSurvivesTheCompactionOfTheLastRecord) {
   produce(10);
   expect_each_record_once();

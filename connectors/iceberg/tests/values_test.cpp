@@ -4,6 +4,7 @@
 #include <limits>
 
 #include "common/tests/scripted_server.hpp"
+#include "data/marked_times.hpp"
 #include "fake_lake.hpp"
 #include "iceberg/conversion.hpp"
 #include "iceberg/evolution.hpp"
@@ -37,6 +38,16 @@ TEST(IcebergValues, APolledNumericWithoutAScaleBecomesText) {
   EXPECT_EQ(infer_column(type, number, {}).value().value_or(field()).kind, type_kind::string);
   EXPECT_EQ(converted("string", number, type), "1.5");
   EXPECT_EQ(converted("decimal(9, 2)", number, type), "150");
+}
+
+TEST(IcebergValues, AMarkedTimeGetsAColumnOfItsType) {
+  const auto kind_of = [](const value& one) { return infer_column({}, one, {}).value().value_or(field()).kind; };
+  const value text("1970-01-01T00:00:01.000002Z");
+  const value instant = data::mark_time(data::logical_kind::instant, text);
+  EXPECT_EQ(kind_of(text), type_kind::string);
+  EXPECT_EQ(kind_of(instant), type_kind::timestamptz);
+  EXPECT_EQ(converted("timestamptz", instant, {}), "1000002");
+  EXPECT_EQ(kind_of(data::mark_time(data::logical_kind::date, value("1970-01-03"))), type_kind::date);
 }
 
 TEST(IcebergValues, TheShortcutWritesTheBytesOfTheFullConversion) {

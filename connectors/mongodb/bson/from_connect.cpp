@@ -3,6 +3,7 @@
 #include "common/code_point.hpp"
 #include "data/calendar.hpp"
 #include "data/java_text.hpp"
+#include "data/marked_times.hpp"
 #include "moldau/connect/utf8.hpp"
 #include "mongodb/bson/json.hpp"
 #include "mongodb/bson/scalars.hpp"
@@ -47,7 +48,11 @@ result<void> add_value(bson_builder& to, std::string_view name, const value& fro
       break;
     case value_kind::string:
       if (!connect::is_utf8(from.text())) return bad_data("The record has text that isn't UTF-8");
-      to.add_text(name, from.text());
+      if (const auto ms = data::count_marked_time(from, 3)) {
+        to.add_number(name, bson_type::date, *ms);
+      } else {
+        to.add_text(name, from.text());
+      }
       break;
     case value_kind::bytes:
       to.add(name, bson_value::of_binary(as_text(from.bytes()), 0).view());

@@ -1,6 +1,7 @@
 #include "mongodb/debezium/debezium_source.hpp"
 
 #include "cdc/core/record_writer.hpp"
+#include "common/task_note.hpp"
 #include "data/base64.hpp"
 #include "mongodb/bson/scalars.hpp"
 #include "mongodb/source/dotted_names.hpp"
@@ -219,6 +220,7 @@ result<void> debezium_source::add_change(const collection_id& in, const change& 
         "The document " + id.value_or("") + " of " + in.text() + " can't be converted. " + envelope.error().message;
     if (!debezium_.tolerates_errors) return bad_data(message);
     context_->log(severity::warning, "Skipped: " + message);
+    task_note(*context_).count_skipped_record();
     return {};
   }
   const value key = value::structure(plan->key, {*id});

@@ -1,6 +1,6 @@
 #include "mongodb/sink/change_handlers.hpp"
 
-#include "common/sql/placeholder.hpp"
+#include "data/placeholder.hpp"
 #include "mongodb/bson/json.hpp"
 #include "mongodb/bson/scalars.hpp"
 #include "mongodb/source/dotted_names.hpp"
@@ -89,7 +89,7 @@ value placeholder_candidate(const bson_view& from) {
 
 /// Debezium sends a placeholder for a large value that an update has left alone.
 bool is_unavailable(const bson_view& column) {
-  static const sql::value_placeholder placeholder("__debezium_unavailable_value");
+  static const data::value_placeholder placeholder("__debezium_unavailable_value");
   return column.bytes.size() >= placeholder.text().size() && column.bytes.size() < 1000 &&
          placeholder.matches(placeholder_candidate(column));
 }

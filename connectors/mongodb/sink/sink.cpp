@@ -36,6 +36,19 @@ std::string position_text(const record& of) {
 
 }  // namespace
 
+connect::sink_declaration mongo_sink::declare(const connect::settings& given) {
+  // A topic may have a handler of its own.
+  for (const auto& [name, text] : given.all()) {
+    if (name.ends_with("change.data.capture.handler") && !text.empty()) {
+      return {.rows = connect::row_need::none, .events = connect::applied_events::all};
+    }
+  }
+  return {.rows = connect::row_need::preferred,
+          .style = connect::value_style::bson,
+          .text = connect::raw_values::parsed,
+          .bytes = connect::raw_values::refused};
+}
+
 std::vector<config_mistake> mongo_sink::check(const settings& with) {
   const auto checked = check_sink(with);
   return checked ? std::vector<config_mistake>() : mistakes_of(checked.error());

@@ -4,6 +4,7 @@
 #include <set>
 #include <tuple>
 
+#include "moldau/connect/sink_declaration.hpp"
 #include "mongodb/client/connection.hpp"
 #include "mongodb/sink/record_writes.hpp"
 
@@ -12,6 +13,7 @@ namespace moldau::connectors::mongodb {
 class mongo_sink final : public connect::identical_tasks {
  public:
   [[nodiscard]] static config_definition definition() { return sink_definition(); }
+  [[nodiscard]] static connect::sink_declaration declare(const connect::settings& given);
   [[nodiscard]] static std::vector<config_mistake> check(const settings& with);
 };
 

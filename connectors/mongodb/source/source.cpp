@@ -1,5 +1,6 @@
 #include "mongodb/source/source.hpp"
 
+#include "common/task_note.hpp"
 #include "mongodb/bson/to_connect.hpp"
 
 namespace moldau::connectors::mongodb {
@@ -135,6 +136,7 @@ result<void> mongo_source::handle_bad_event(const error& why, const bson_view& k
   if (!source_.tolerates_errors) return bad_data(message);
   if (source_.dead_letter_topic.empty()) {
     context_->log(severity::warning, "Skipped: " + message);
+    task_note(*context_).count_skipped_record();
     return {};
   }
   context_->log(severity::warning, "Sent to " + source_.dead_letter_topic + ": " + message);

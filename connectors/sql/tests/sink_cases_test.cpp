@@ -67,7 +67,7 @@ TEST_P(SqlSinkCases, DebeziumsTypesGetColumnsOfTheirKindAndAPlaceholderKeepsTheS
   EXPECT_EQ(refusals(), "");
   // SQLite has no types for times, so it gets the records' own numbers and text.
   const std::string times =
-      is("sqlite") ? "3600001000|86400002000|1970-01-03T00:00:00.003000Z" : "3600001|86400002000|172800003000";
+      is("sqlite") ? "3600001000|86400002000|1970-01-03T00:00:00.003000Z" : "3600001000|86400002000|172800003000";
   EXPECT_EQ(rows("SELECT id, d, t, l, z, n, large FROM t ORDER BY id"),
             "1|2|" + times + "|1.5|kept;2|3|" + times + "|1.5|new");
   EXPECT_TRUE(

@@ -309,6 +309,9 @@ struct plugin {
   /// Sources: 1 or 0 in `answer`. Null if the class doesn't say; the tables of older plug-ins end before these two.
   outcome (*supports_exactly_once)(const pair* config, std::uint64_t count, std::int32_t* answer);
   outcome (*defines_transactions)(const pair* config, std::uint64_t count, std::int32_t* answer);
+  /// Sinks: writes up to `size` bytes of a `sink_declaration`, one for each member. Null if the class declares nothing;
+  /// the tables of older plug-ins end before it.
+  outcome (*declare_sink)(const pair* config, std::uint64_t count, std::uint8_t* answer, std::uint64_t size);
 };
 
 /// The plug-ins of one shared library.

@@ -1,5 +1,8 @@
 #pragma once
 
+#include <algorithm>
+#include <concepts>
+#include <cstring>
 #include <deque>
 #include <memory>
 #include <string>
@@ -8,6 +11,7 @@
 #include <vector>
 
 #include "moldau/connect/connector.hpp"
+#include "moldau/connect/sink_declaration.hpp"
 #include "moldau/connect/transform.hpp"
 
 namespace moldau::connect {
@@ -121,6 +125,14 @@ struct described {
   static abi::outcome defines_transactions(const abi::pair* config, std::uint64_t count, std::int32_t* answer) {
     return guarded([&]() -> result<void> {
       *answer = Type::defines_transactions(settings(Type::definition(), to_properties(config, count))) ? 1 : 0;
+      return {};
+    });
+  }
+  static abi::outcome declare_sink(const abi::pair* config, std::uint64_t count, std::uint8_t* answer,
+                                   std::uint64_t size) {
+    return guarded([&]() -> result<void> {
+      const sink_declaration declared = Type::declare(settings({}, to_properties(config, count)));
+      std::memcpy(answer, &declared, std::min<std::uint64_t>(size, sizeof declared));
       return {};
     });
   }
@@ -441,12 +453,19 @@ class library {
     return std::move(*this);
   }
   /// `Task` is a `sink_task`. Without a `Connector` there is one task; most sinks share their partitions among
-  /// `tasks.max` of them, by a connector that is an `identical_tasks`.
+  /// `tasks.max` of them, by a connector that is an `identical_tasks`. `sink_declaration` explains how it asks for
+  /// rows.
   template <typename Task, typename Connector = single_task<Task>>
   library&& sink(plugin_names names) && {
     abi::plugin& made = add<Connector>(abi::plugin_kind::sink, std::move(names));
     made.make_connector = detail::connector_adapter<Connector>::make;
     made.make_task = detail::task_adapter<Connector, Task, sink_context>::make;
+    using declaring = std::conditional_t<std::is_same_v<Connector, single_task<Task>>, Task, Connector>;
+    if constexpr (requires(const settings& given) {
+                    { declaring::declare(given) } -> std::same_as<sink_declaration>;
+                  }) {
+      made.declare_sink = detail::described<declaring>::declare_sink;
+    }
     return std::move(*this);
   }
   template <typename Type>

@@ -95,7 +95,12 @@ result<typed_value> auto_converter::from_record(std::string_view topic, const re
   if (known != forms_.end() && known->second == records::form::envelope) {
     if (auto got = open_envelope(topic, bytes)) return got;
   }
-  MOLDAU_TRY_ASSIGN(records::decoded got, detect(topic, record, *bytes));
+  result<records::decoded> detected = detect(topic, record, *bytes);
+  if (!detected && requires_registry_ && !has_registry_ && known == forms_.end() &&
+      (records::apparent_schema_id(*bytes) || moldau::schema::find_id_header(record.headers, is_key_) != nullptr)) {
+    detected.error().code = errc::invalid_config;
+  }
+  MOLDAU_TRY_ASSIGN(records::decoded got, std::move(detected));
   if (known == forms_.end()) {
     forms_.emplace(topic, got.form);
     if (log_) log_(fmt::format("the {}s of topic {} have the form {}", role(), topic, name_of(got.form)));

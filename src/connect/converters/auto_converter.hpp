@@ -28,6 +28,9 @@ class auto_converter final : public record_converter {
 
   /// For a task that skips bad records: one odd record at its start would otherwise make it skip all the others.
   void allow_mixed_forms() { allows_mixed_forms_ = true; }
+  /// For the same task: a registry's format without its URL is then `errc::invalid_config`, and no bad record, unless
+  /// the topic has had records of another form.
+  void require_registry() { requires_registry_ = true; }
   /// For a sink that only writes values out as text: text and plain JSON are one form, and arrive as they are.
   void keep_text() { keeps_text_ = true; }
   /// A null in a row of change data capture stays null, since it is the table's value and not an omission.
@@ -48,6 +51,7 @@ class auto_converter final : public record_converter {
   bool is_key_ = false;
   bool has_registry_ = false;
   bool allows_mixed_forms_ = false;
+  bool requires_registry_ = false;
   bool keeps_text_ = false;
   std::optional<bool> wants_rows_;
   records::form configured_form_ = records::form::detect;

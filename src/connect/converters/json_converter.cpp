@@ -9,6 +9,7 @@
 #include "data/base64.hpp"
 #include "data/java_text.hpp"
 #include "data/json.hpp"
+#include "data/logical_types.hpp"
 #include "data/quick_typed_json.hpp"
 #include "data/typed_json.hpp"
 #include "moldau/connect/connector.hpp"
@@ -92,6 +93,17 @@ result<std::optional<bytes_view>> json_converter::lend(const schema& type, const
   return as_bytes(buffer_);
 }
 
+schema json_converter::find_readable_type(const schema& type, const value& in) const {
+  if (!type) {
+    if (in.kind() == value_kind::date) return schema::date();
+    if (in.kind() == value_kind::time) return schema::time();
+    return in.kind() == value_kind::timestamp ? schema::timestamp() : schema();
+  }
+  const data::logical_kind kind = data::logical_type_of(type).kind;
+  return (kind == data::logical_kind::decimal ? has_readable_decimals_ : kind != data::logical_kind::none) ? type
+                                                                                                           : schema();
+}
+
 result<void> json_converter::append(std::string& to, const schema& type, const value& in) const {
   if (in.is_null()) {
     if (!type) return data::append_json(to, in);
@@ -101,6 +113,10 @@ result<void> json_converter::append(std::string& to, const schema& type, const v
     if (!type.is_optional()) return bad_data("a null for a field that is required and has no default");
     to += "null";
     return {};
+  }
+  if (has_readable_times_) {
+    if (const schema logical = find_readable_type(type, in))
+      return data::append_json(to, data::to_readable(logical, in));
   }
   const bool is_time =
       in.kind() == value_kind::date || in.kind() == value_kind::time || in.kind() == value_kind::timestamp;
@@ -192,6 +208,7 @@ result<void> json_converter::append_decimal(std::string& to, const schema& type,
     return {};
   }
   if (in.scale() != type.scale()) return bad_data("a decimal has another scale than its schema");
+  has_written_bare_base64_ = !has_schemas_;
   to.push_back('"');
   data::append_base64(to, in.bytes());
   to.push_back('"');

@@ -22,7 +22,17 @@ class json_converter final : public lending_converter {
   result<std::optional<bytes_view>> lend(const schema& type, const value& in) override;
   result<typed_value> from_bytes(std::string_view topic, std::optional<bytes_view> in) override;
 
+  /// JSON without schemas then has dates and times in ISO 8601, and with `includes_decimals` also plain numbers.
+  void write_readable_values(bool includes_decimals) {
+    has_readable_times_ = !has_schemas_;
+    has_readable_decimals_ = !has_schemas_ && includes_decimals;
+  }
+  /// Whether it has written a decimal in base64 without its schema.
+  [[nodiscard]] bool has_written_bare_base64() const { return has_written_bare_base64_; }
+
  private:
+  /// The logical type of a value that `write_readable_values` applies to; none for others.
+  [[nodiscard]] schema find_readable_type(const schema& type, const value& in) const;
   [[nodiscard]] result<void> append(std::string& to, const schema& type, const value& in) const;
   [[nodiscard]] result<void> append_plain(std::string& to, const schema& type, const value& in) const;
   [[nodiscard]] result<void> append_structure(std::string& to, const schema& type, const value& in) const;
@@ -34,6 +44,9 @@ class json_converter final : public lending_converter {
   bool is_key_ = false;
   bool has_schemas_ = true;
   bool has_numeric_decimals_ = false;
+  bool has_readable_times_ = false;
+  bool has_readable_decimals_ = false;
+  mutable bool has_written_bare_base64_ = false;
   bool replaces_null_ = true;
   std::size_t cache_size_ = 1000;
   /// `schema.content`: what every message looks like.

@@ -98,7 +98,7 @@ rt::task<result<std::map<topic_partition, std::int64_t>>> read_target_positions(
                                                                                 const properties& config) {
   const settings with({}, config);
   MOLDAU_CO_TRY_ASSIGN(const plugin* const type, in.known.find_connector(with.text("connector.class")));
-  if (!sink_inspector::supports(*type)) co_return std::map<topic_partition, std::int64_t>();
+  if (!sink_inspector::supports(*type, config)) co_return std::map<topic_partition, std::int64_t>();
   std::set<topic_partition> partitions = partitions_read_by(in, name);
   if (const std::vector<std::string> topics = with.list("topics"); !topics.empty()) {
     MOLDAU_CO_TRY_ASSIGN(const auto described, co_await on_home(in.home, in.admin.describe_topics(topics)));

@@ -9,7 +9,9 @@
 #include "connect/connector_keys.hpp"
 #include "connect/converters/auto_converter.hpp"
 #include "connect/transforms/batch_transform.hpp"
+#include "connect/transforms/field_protection.hpp"
 #include "connect/transforms/surprises.hpp"
+#include "data/opt_in_settings.hpp"
 #include "moldau/connect/drop.hpp"
 
 namespace moldau::connect {
@@ -25,16 +27,18 @@ bool detects_by_default(const environment& in, const std::string& role) {
   if (in.config.contains(role)) return false;
   const bool wants_rows = settings({}, in.config).flag("value.converter.rows");
   if (wants_rows && role == "value.converter") return true;
-  if ((skips_bad_records(in) && !wants_rows) || in.worker->is_given(role)) return false;
+  const bool may_skip_forms = !wants_rows && !settings({}, in.config).flag(data::opt_in::skip_only_bad_records);
+  if ((skips_bad_records(in) && may_skip_forms) || in.worker->is_given(role)) return false;
   return std::ranges::none_of(json_converter::definition(),
                               [&](const config_key& key) { return in.worker->is_given(role + "." + key.name); });
 }
 
-/// Whether nothing looks into the values, so that a damaged record can't be mistaken for anything.
-bool only_prints_values(const environment& in) {
-  const settings with({}, in.config);
-  return in.connector->class_name == "org.apache.kafka.connect.file.FileStreamSinkConnector" &&
-         with.text("format") != "json" && with.list("transforms").empty();
+/// Gives a transform those of its connector's settings that concern it.
+void inherit_settings(const settings& connector, properties& transform) {
+  if (connector.flag(data::opt_in::keep_nulls)) transform.try_emplace("replace.null.with.default", "false");
+  for (const std::string_view name : {data::opt_in::typed_values, std::string_view("unavailable.value.placeholder")}) {
+    if (connector.has(name)) transform.try_emplace(std::string(name), connector.text(name));
+  }
 }
 
 }  // namespace
@@ -51,7 +55,8 @@ result<transform_chain> transform_chain::make(plugins& known, const properties& 
   transform_chain out;
   const settings all({}, config);
   for (const std::string& name : all.list("transforms")) {
-    const properties own = with_prefix(config, fmt::format("transforms.{}.", name));
+    properties own = with_prefix(config, fmt::format("transforms.{}.", name));
+    inherit_settings(all, own);
     const settings with({}, own);
     const auto refuse = [&](const error& why) {
       return fail(errc::invalid_argument, fmt::format("transform '{}': {}", name, why.message));
@@ -67,6 +72,10 @@ result<transform_chain> transform_chain::make(plugins& known, const properties& 
     out.wants_batches_ |= made.batches != nullptr;
     if (const auto ready = made.change->configure(settings((*type)->definition(), own)); !ready) {
       return refuse(ready.error());
+    }
+    const auto* const protection = dynamic_cast<const field_protection*>(made.change.get());
+    if (protection != nullptr && !protection->protected_fields().empty()) {
+      made.masks.emplace(name, made.class_name, *protection, all);
     }
     made.is_negated = with.flag("negate");
     if (const std::string_view condition = with.text("predicate"); !condition.empty()) {
@@ -116,6 +125,8 @@ result<void> transform_chain::link::apply_each(std::span<chained_record> records
   for (chained_record& one : records) {
     MOLDAU_TRY_ASSIGN(const bool is_selected, selects(one, errors));
     if (!is_selected) continue;
+    // Outside `run`, because errors.tolerance must not skip every record for it.
+    if (masks) MOLDAU_TRY(masks->check(*one.content, errors.status()));
     MOLDAU_TRY_ASSIGN(auto changed, errors.run(stage::transformation, class_name, one.original,
                                                [&] { return apply(*one.content, errors.env()); }));
     if (changed) {
@@ -180,8 +191,9 @@ result<named_converter> make_converter(const environment& in, const std::string&
     return one.first.starts_with("schema.registry.") || one.first.starts_with("basic.auth.") ||
            one.first.starts_with("bearer.auth.");
   };
-  const auto is_url = [](const auto& key) { return key.name == "schema.registry.url"; };
-  if (std::ranges::none_of(given, is_of_registry) && std::ranges::any_of((*type)->definition(), is_url)) {
+  const config_definition keys = (*type)->definition();
+  const auto has_key = [&](std::string_view key) { return std::ranges::count(keys, key, &config_key::name) != 0; };
+  if (std::ranges::none_of(given, is_of_registry) && has_key("schema.registry.url")) {
     for (const auto& one : with_prefix(in.worker->all(), role + ".")) {
       if (is_of_registry(one)) given.insert(one);
     }
@@ -189,6 +201,15 @@ result<named_converter> make_converter(const environment& in, const std::string&
   if (const auto rows = in.worker->all().find(role + ".rows"); detects && rows != in.worker->all().end()) {
     given.try_emplace("rows", rows->second);
   }
+  const settings connector({}, in.config);
+  if (connector.flag(data::opt_in::keep_nulls) && has_key("replace.null.with.default")) {
+    given.try_emplace("replace.null.with.default", "false");
+  }
+  // The registry refuses a new column in an open object of JSON Schema.
+  if (connector.flag(data::opt_in::typed_values) && has_key("object.additional.properties")) {
+    given.try_emplace("object.additional.properties", "false");
+  }
+  const bool has_decimal_format = given.contains("decimal.format");
   // This is the default of JsonConverter, whose place it takes.
   const bool has_default_nulls = detects && given.try_emplace("replace.null.with.default", "true").second;
   // A captured NULL is the table's value, so the column's default would be wrong.
@@ -196,47 +217,30 @@ result<named_converter> make_converter(const environment& in, const std::string&
       in.connector->kind == abi::plugin_kind::source && in.connector->class_name.starts_with("io.debezium.")) {
     given.try_emplace("replace.null.with.default", "false");
   }
-  const settings with((*type)->definition(), std::move(given));
+  const settings with(keys, std::move(given));
   MOLDAU_TRY(out.by->configure(with, role.starts_with("key")));
   if (auto* const detecting = dynamic_cast<auto_converter*>(out.by.get())) {
     if (has_default_nulls) MOLDAU_TRY(detecting->keep_captured_nulls());
     if (skips_bad_records(in)) detecting->allow_mixed_forms();
-    if (role == "value.converter" && only_prints_values(in)) detecting->keep_text();
+    if (skips_bad_records(in) && connector.flag(data::opt_in::skip_only_bad_records)) detecting->require_registry();
     detecting->set_log([&in](const std::string& line) { in.say(severity::info, line); });
+  }
+  auto* const json = dynamic_cast<json_converter*>(out.by.get());
+  if (json != nullptr && in.connector->kind == abi::plugin_kind::source) {
+    if (connector.flag(data::opt_in::typed_values)) json->write_readable_values(!has_decimal_format);
+    if (!has_decimal_format) out.unchecked = json;
   }
   out.lender = dynamic_cast<lending_converter*>(out.by.get());
   return out;
 }
 
-sink_rows make_sink_rows(const environment& in, const named_converter& values,
-                         std::function<void(const std::string&)> advise) {
-  const auto* const detecting = dynamic_cast<const auto_converter*>(values.by.get());
-  if (detecting == nullptr) return {};
-  return {in.connector->class_name, settings({}, in.config), detecting->wants_rows(), std::move(advise)};
-}
-
-result<std::optional<record>> make_sink_record(const handled_record& which, typed_value key, typed_value content,
-                                               named_converter& headers, error_handler& errors) {
-  const record_view& raw = *which.original;
-  record out{.topic = std::string(which.topic),
-             .partition = which.partition,
-             .key_schema = std::move(key.schema),
-             .key = std::move(key.value),
-             .value_schema = std::move(content.schema),
-             .value = std::move(content.value),
-             .offset = raw.offset.value(),
-             .timestamp_type = raw.timestamp_type,
-             .original_topic = std::string(which.topic),
-             .original_partition = which.partition,
-             .original_offset = raw.offset.value()};
-  if (raw.timestamp_ms >= 0) out.timestamp_ms = raw.timestamp_ms;
-  for (const header_view& one : raw.headers) {
-    MOLDAU_TRY_ASSIGN(auto got, errors.run(stage::header_converter, headers.class_name, which,
-                                           [&] { return headers.by->from_bytes(which.topic, one.value); }));
-    if (!got) return std::nullopt;
-    out.headers.push_back({std::string(one.key), std::move(got->schema), std::move(got->value)});
-  }
-  return out;
+void named_converter::report_encoded_decimals(task_status& status) {
+  if (unchecked == nullptr || !unchecked->has_written_bare_base64()) return;
+  unchecked = nullptr;
+  status.warn("decimals",
+              "Decimals are written to plain JSON in base64 without their scale, so 2.50 becomes \"APo=\". To write "
+              "numbers, add moldau.typed.values=true to the connector. To keep base64 without this note, give its "
+              "converter decimal.format=BASE64");
 }
 
 }  // namespace moldau::connect

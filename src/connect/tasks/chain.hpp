@@ -11,11 +11,12 @@
 #include "connect/converters/lending_converter.hpp"
 #include "connect/plugins.hpp"
 #include "connect/tasks/errors.hpp"
-#include "connect/tasks/sink_rows.hpp"
+#include "connect/tasks/mask_check.hpp"
 
 namespace moldau::connect {
 
 class batch_transform;
+class json_converter;
 class surprise_warnings;
 
 struct chained_record {
@@ -46,6 +47,8 @@ class transform_chain {
     surprise_warnings* surprises = nullptr;
     /// The same transform, if it takes batches.
     batch_transform* batches = nullptr;
+    /// If the transform hides fields.
+    std::optional<mask_check> masks;
     std::unique_ptr<predicate> only_if;
     bool is_negated = false;
     /// Of records that the transform dropped with a reason (drop.hpp).
@@ -70,6 +73,11 @@ struct named_converter {
   /// The same one, if it needn't copy.
   lending_converter* lender = nullptr;
   std::optional<shared_bytes> held = {};
+  /// The same one, while it may write decimals that nobody can read without having been asked to.
+  const json_converter* unchecked = nullptr;
+
+  /// Warns once if it has written such a decimal.
+  void report_encoded_decimals(task_status& status);
 
   /// A topic's bytes; nothing: a null. They live until the next call, and no longer than the value.
   [[nodiscard]] result<std::optional<bytes_view>> convert(std::string_view topic, const schema& type, const value& in) {
@@ -81,15 +89,6 @@ struct named_converter {
 };
 /// `role` is "key.converter", "value.converter" or "header.converter".
 [[nodiscard]] result<named_converter> make_converter(const environment& in, const std::string& role);
-
-/// It is inactive unless `values` is an AutoConverter.
-[[nodiscard]] sink_rows make_sink_rows(const environment& in, const named_converter& values,
-                                       std::function<void(const std::string&)> advise);
-
-/// Adds a fetched record's place and headers to its converted key and value. Nothing if the record is skipped.
-[[nodiscard]] result<std::optional<record>> make_sink_record(const handled_record& which, typed_value key,
-                                                             typed_value content, named_converter& headers,
-                                                             error_handler& errors);
 
 /// The properties that begin with `prefix`, without it.
 [[nodiscard]] properties with_prefix(const properties& all, std::string_view prefix);

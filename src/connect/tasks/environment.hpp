@@ -79,6 +79,9 @@ struct environment {
   std::function<std::future<result<void>>()> admit;
   std::function<std::future<result<void>>()> read_offsets;
 
+  /// For the status, if the task doesn't get all defaults of its edition.
+  std::string edition_note = {};
+
   std::shared_ptr<control> wishes = std::make_shared<control>();
   std::shared_ptr<task_counts> counts = std::make_shared<task_counts>();
 

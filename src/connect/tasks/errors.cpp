@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <chrono>
 #include <limits>
 #include <vector>
 
@@ -11,6 +12,7 @@
 #include "data/backoff.hpp"
 #include "data/java_text.hpp"
 #include "data/json.hpp"
+#include "data/opt_in_settings.hpp"
 
 namespace moldau::connect {
 namespace {
@@ -100,6 +102,8 @@ result<void> error_handler::start() {
   if (with.has("errors.retry.delay.max.ms")) retry_delay_max_ms_ = with.integer("errors.retry.delay.max.ms");
   tolerates_all_ = detail::trim(with.text("errors.tolerance")) == "all";
   logs_ = with.flag("errors.log.enable");
+  skips_only_bad_records_ = with.flag(data::opt_in::skip_only_bad_records);
+  logs_skips_ = skips_only_bad_records_ && !with.has("errors.log.enable");
   logs_records_ = with.flag("errors.log.include.messages");
   if (env_.connector->kind != abi::plugin_kind::sink) return {};
   dead_letter_topic_ = detail::trim(with.text("errors.deadletterqueue.topic.name"));
@@ -151,6 +155,10 @@ result<void> error_handler::give_up(stage where, std::string_view class_name, co
   counts.errors.fetch_add(1, std::memory_order_relaxed);
   counts.last_error_ms = env_.wall_ms();
   if (env_.wishes->is_stopping() && why.retriable()) return fail(errc::cancelled, "the task is stopping");
+  // A missing setting would hit the good records too.
+  if (skips_only_bad_records_ && tolerates_all_ && why.code == errc::invalid_config) {
+    return fatal(explain_bad_record(where, class_name, of, why));
+  }
   if (logs_) log_mistake(where, class_name, of, why);
   if (producer_ && of.original != nullptr) MOLDAU_TRY(send_dead_letter(where, class_name, of, why));
   if (!tolerates_all_) {
@@ -159,7 +167,20 @@ result<void> error_handler::give_up(stage where, std::string_view class_name, co
         fmt::format("Tolerance exceeded in error handler ({} in {})", stage_name(where), class_name)));
   }
   counts.skipped.fetch_add(1, std::memory_order_relaxed);
+  if (logs_skips_)
+    env_.say(severity::warning, "skipped a bad record: " + explain_bad_record(where, class_name, of, why));
   return {};
+}
+
+void error_handler::publish_skips() {
+  constexpr std::chrono::seconds interval{2};
+  const std::int64_t count = env_.counts->skipped.load(std::memory_order_relaxed);
+  if (!skips_only_bad_records_ || count == published_skips_) return;
+  if (published_skips_ > 0 && env_.now() - skips_published_at_ < interval) return;
+  published_skips_ = count;
+  skips_published_at_ = env_.now();
+  status_.set_note(note::skip_count,
+                   fmt::format("The task has skipped {} bad record{} since its start", count, count == 1 ? "" : "s"));
 }
 
 void error_handler::log_mistake(stage where, std::string_view class_name, const handled_record& of, const error& why) {

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <expected>
 #include <memory>
 #include <mutex>
 #include <optional>
@@ -34,6 +35,13 @@ struct handled_record {
   const abi::record* made = nullptr;
 };
 
+/// The failure of a step that has several stages.
+struct stage_error {
+  stage where;
+  std::string_view class_name;
+  error why;
+};
+
 /// What a connector's `errors.*` properties ask for: retries, tolerance, log lines and the dead-letter topic. Belongs
 /// to the task's thread.
 class error_handler {
@@ -41,12 +49,19 @@ class error_handler {
   error_handler(environment& in, task_status& status) : env_(in), status_(status) {}
 
   [[nodiscard]] const environment& env() const { return env_; }
+  [[nodiscard]] task_status& status() const { return status_; }
 
   /// Makes the dead-letter topic if there shall be one. Errors: why there can't be.
   [[nodiscard]] result<void> start();
 
   /// Runs a step until it works, or the retries' time is over. Nothing if the record shall be skipped.
   /// Errors: nothing is tolerated, or the task shall stop.
+  template <typename F>
+  [[nodiscard]] auto run(const handled_record& of, F step)
+      -> result<std::optional<typename std::invoke_result_t<F&>::value_type>> {
+    return run({}, {}, of, std::move(step));
+  }
+  /// The same for a step of one stage, whose errors needn't name it.
   template <typename F>
   [[nodiscard]] auto run(stage where, std::string_view class_name, const handled_record& of, F step)
       -> result<std::optional<typename std::invoke_result_t<F&>::value_type>> {
@@ -58,13 +73,16 @@ class error_handler {
         return std::optional<typename std::invoke_result_t<F&>::value_type>(std::in_place, std::move(*done));
       }
       env_.counts->failures.fetch_add(1, std::memory_order_relaxed);
-      if (!done.error().retriable() || !wait_to_retry(where, done.error(), attempt, waited_ms)) {
+      const stage_error failed = at_stage(where, class_name, std::move(done).error());
+      if (!failed.why.retriable() || !wait_to_retry(failed.where, failed.why, attempt, waited_ms)) {
         status_.recovered(stall::conversion);
-        MOLDAU_TRY(give_up(where, class_name, of, done.error()));
+        MOLDAU_TRY(give_up(failed.where, failed.class_name, of, failed.why));
         return std::nullopt;
       }
     }
   }
+  /// Shows the number of skipped records in the status, if the connector asks for that. Call it in each turn.
+  void publish_skips();
   /// A record that can't be used: told as asked for. Errors: nothing is tolerated.
   [[nodiscard]] result<void> give_up(stage where, std::string_view class_name, const handled_record& of,
                                      const error& why);
@@ -82,6 +100,10 @@ class error_handler {
     std::int64_t offset = -1;
   };
 
+  static stage_error at_stage(stage where, std::string_view class_name, error why) {
+    return {where, class_name, std::move(why)};
+  }
+  static stage_error at_stage(stage, std::string_view, stage_error named) { return named; }
   [[nodiscard]] bool wait_to_retry(stage where, const error& why, int attempt, std::int64_t& waited_ms);
   [[nodiscard]] result<void> send_dead_letter(stage where, std::string_view class_name, const handled_record& of,
                                               const error& why);
@@ -92,6 +114,10 @@ class error_handler {
   std::int64_t retry_timeout_ms_ = 0;
   std::int64_t retry_delay_max_ms_ = 60'000;
   bool tolerates_all_ = false;
+  bool skips_only_bad_records_ = false;
+  bool logs_skips_ = false;
+  std::int64_t published_skips_ = 0;
+  executor::time_point skips_published_at_;
   bool logs_ = false;
   bool logs_records_ = false;
   bool has_context_ = false;

@@ -6,12 +6,11 @@
 #include <utility>
 
 #include "base/assert.hpp"
-#include "connect/converters/auto_converter.hpp"
-#include "connect/converters/json_converter.hpp"
 #include "connect/former_member.hpp"
 #include "connect/plain_trace.hpp"
 #include "connect/tasks/record_lookup.hpp"
 #include "connect/tasks/topic_rules.hpp"
+#include "data/opt_in_settings.hpp"
 
 namespace moldau::connect {
 namespace {
@@ -28,12 +27,6 @@ constexpr std::size_t records_at_once = 4000;
 constexpr std::size_t read_ahead_records_min = 250;
 /// A smaller poll suggests that no records are waiting, so there would be nothing to do during its write.
 constexpr std::size_t deferred_records_min = 250;
-
-std::vector<topic_offset> to_topic_offsets(const std::map<topic_partition, std::int64_t>& from) {
-  std::vector<topic_offset> out;
-  for (const auto& [partition, offset] : from) out.push_back({partition.topic, partition.partition.value(), offset});
-  return out;
-}
 
 topic_partition to_partition(abi::text topic, std::int32_t partition) {
   return {std::string(detail::view(topic)), partition_id(partition)};
@@ -71,17 +64,17 @@ sink_runner::sink_runner(environment in) : env_(std::move(in)), status_(env_), e
                                const abi::value* query) { return of(self).respond(value::borrowed(*query)).share(); },
            .pause =
                [](void* self, abi::text topic, std::int32_t partition) {
-                 of(self).paused_by_task_.insert(to_partition(topic, partition));
+                 of(self).partitions_[to_partition(topic, partition)].is_paused_by_task = true;
                  of(self).apply_pauses();
                },
            .resume =
                [](void* self, abi::text topic, std::int32_t partition) {
-                 of(self).paused_by_task_.erase(to_partition(topic, partition));
+                 of(self).partitions_[to_partition(topic, partition)].is_paused_by_task = false;
                  of(self).apply_pauses();
                },
            .seek =
                [](void* self, const abi::partition_offset* to) {
-                 of(self).rewinds_[to_partition(to->topic, to->partition)] = to->offset;
+                 of(self).partitions_[to_partition(to->topic, to->partition)].wanted_seek = to->offset;
                },
            .retry_after = [](void* self, std::int64_t time_ms) { of(self).retry_after_ms_ = time_ms; },
            .request_commit = [](void* self) { of(self).commit_requested_ = true; },
@@ -109,13 +102,8 @@ void sink_runner::run() {
 
 result<void> sink_runner::open() {
   MOLDAU_TRY(errors_.start());
-  MOLDAU_TRY_ASSIGN(chain_, transform_chain::make(*env_.known, env_.config));
-  MOLDAU_TRY_ASSIGN(key_, make_converter(env_, "key.converter"));
-  MOLDAU_TRY_ASSIGN(value_, make_converter(env_, "value.converter"));
-  MOLDAU_TRY_ASSIGN(header_, make_converter(env_, "header.converter"));
-  rows_ = make_sink_rows(env_, value_, [this](const std::string& advice) { status_.set_note(note::rows, advice); });
-  may_read_ahead_ = dynamic_cast<json_converter*>(value_.by.get()) != nullptr ||
-                    dynamic_cast<auto_converter*>(value_.by.get()) != nullptr;
+  MOLDAU_TRY(pipeline_.start([this](const std::string& advice) { status_.set_note(note::rows, advice); }));
+  may_read_ahead_ = pipeline_.may_decode_ahead();
   MOLDAU_TRY_ASSIGN(auto options, env_.worker->consumer_options(env_.id, env_.config));
   // Nobody else has that name, unless somebody chose another for all tasks.
   if (options.group_id && options.client.client_id == "connector-consumer-" + env_.id.text()) {
@@ -125,16 +113,21 @@ result<void> sink_runner::open() {
   group_id_ = options.group_id.value_or("");
   const settings with({}, env_.config);
   pattern_ = detail::trim(with.text("topics.regex"));
-  refresh_interval_ = std::chrono::milliseconds(
-      std::clamp<std::int64_t>(options.client.metadata_max_age_ms, retry_default_ms, retry_longest_ms));
+  const std::int64_t refresh_ms = with.has(data::opt_in::topics_refresh_ms)
+                                      ? with.integer(data::opt_in::topics_refresh_ms)
+                                      : options.client.metadata_max_age_ms;
+  refresh_interval_ = std::chrono::milliseconds(std::clamp(refresh_ms, retry_default_ms, retry_longest_ms));
   // A matching topic that is deleted must stay deleted.
   if (!pattern_.empty()) options.allow_auto_create_topics = false;
   options.client.handlers = &loop_;
   if (options.poll_records_max == 0) options.poll_records_max = records_at_once;
   MOLDAU_TRY_ASSIGN(consumer_, client::consumer::make(std::move(options)));
-  task_ = env_.connector->make_task();
-  if (!task_) return fatal("the plug-in couldn't make a task");
-  MOLDAU_TRY(task_->start(env_.config, host_));
+  const auto start_task = [this]() -> result<void> {
+    task_ = env_.connector->make_task();
+    if (!task_) return fatal("the plug-in couldn't make a task");
+    return task_->start(env_.config, host_);
+  };
+  MOLDAU_TRY(status_.retry_outage(start_task, [this] { task_->stop(); }));
   refresh_at_ = env_.now();
   if (!pattern_.empty()) return {};
   topic_notes_.start(*admin_, with.list("topics"));
@@ -183,7 +176,7 @@ result<void> sink_runner::go() {
     const bool shall_pause = env_.wishes->wanted() == control::wish::pause;
     if (std::exchange(is_paused_, shall_pause) != shall_pause) apply_pauses();
     // PAUSED tells that the target no longer changes, so a write in flight ends first.
-    status_.set_paused(shall_pause && (deferred_offsets_.empty() || retry_at_));
+    status_.set_paused(shall_pause && (!has_deferred() || retry_at_));
     MOLDAU_TRY(turn());
   }
   return {};
@@ -194,11 +187,12 @@ result<void> sink_runner::turn() {
   MOLDAU_ASSERT(!retry_at_ || needs_put());
   MOLDAU_TRY(refresh_subscription());
   topic_notes_.update(*admin_);
+  errors_.publish_skips();
   apply_rewinds();
   if (env_.wishes->commit_is_due.exchange(false) || std::exchange(commit_requested_, false)) commit();
   MOLDAU_TRY(recover_from_flush_failure());
   auto timeout = ahead_.empty() ? poll_time : poll_time.zero();
-  if (is_paused_ ? !deferred_offsets_.empty() && !retry_at_ : needs_put()) {
+  if (is_paused_ ? has_deferred() && !retry_at_ : needs_put()) {
     // Polling during a retry keeps the membership.
     const auto left =
         retry_at_ ? std::chrono::ceil<std::chrono::milliseconds>(*retry_at_ - env_.now()) : timeout.zero();
@@ -211,7 +205,7 @@ result<void> sink_runner::turn() {
   // A task that seeks in `pre_commit` must not get the records that were read before.
   apply_rewinds();
   // A paused task still finishes the write that it has in flight.
-  if (is_paused_ && (retry_at_ || deferred_offsets_.empty())) return {};
+  if (is_paused_ && (retry_at_ || !has_deferred())) return {};
   if (retry_at_ && env_.now() < *retry_at_) return {};
   return deliver();
 }
@@ -246,46 +240,55 @@ result<void> sink_runner::advance(client::polled got) {
     const topic_partition partition{batch.raw.topic(), batch.raw.partition()};
     if (std::ranges::find(recreated, partition) == recreated.end()) MOLDAU_TRY(convert(batch));
   }
-  ahead_.start(*value_.by);
-  return transform_batch();
+  ahead_.start(pipeline_.values());
+  return pipeline_.flush(pending_);
 }
 
-result<void> sink_runner::transform_batch() {
-  if (untransformed_.empty()) return {};
-  MOLDAU_TRY(chain_->apply_all(untransformed_, errors_));
-  for (chained_record& one : untransformed_) {
-    if (!one.content) continue;
-    rows_.finish(*one.original.original, *one.content);
-    pending_.add(*std::move(one.content));
+sink_partition* sink_runner::find_assigned(const topic_partition& partition) {
+  const auto found = partitions_.find(partition);
+  return found != partitions_.end() && found->second.is_assigned ? &found->second : nullptr;
+}
+
+std::vector<topic_partition> sink_runner::assignment() const {
+  std::vector<topic_partition> out;
+  for (const auto& [partition, state] : partitions_) {
+    if (state.is_assigned) out.push_back(partition);
   }
-  untransformed_.clear();
-  return {};
+  return out;
+}
+
+bool sink_runner::needs_put() const {
+  return std::ranges::any_of(partitions_,
+                             [](const auto& one) { return one.second.has_pending() || one.second.has_deferred(); });
+}
+
+bool sink_runner::has_deferred() const {
+  return std::ranges::any_of(partitions_, [](const auto& one) { return one.second.has_deferred(); });
 }
 
 bool sink_runner::needs_topic_check(const std::vector<prepared_batch>& batches) const {
   const bool is_due = env_.now() - topics_checked_at_ >= topic_check_interval;
   return std::ranges::any_of(batches, [&](const prepared_batch& prepared) {
     const client::record_batch& batch = prepared.raw;
-    const auto known = read_until_.find({batch.topic(), batch.partition()});
-    return is_due || (batch.size() > 0 && known != read_until_.end() && batch.begin()->offset.value() < known->second);
+    const auto known = partitions_.find({batch.topic(), batch.partition()});
+    return is_due || (batch.size() > 0 && known != partitions_.end() &&
+                      batch.begin()->offset.value() < known->second.last_polled());
   });
 }
 
 result<std::vector<topic_partition>> sink_runner::restart_recreated() {
-  const std::vector<topic_partition> all(assigned_.begin(), assigned_.end());
-  MOLDAU_TRY_ASSIGN(auto recreated, check_topic_ids(env_, status_, *admin_, all, false, topic_ids_));
+  partition_topics ids;
+  MOLDAU_TRY_ASSIGN(auto recreated, check_topic_ids(env_, status_, *admin_, assignment(), false, ids));
   topics_checked_at_ = env_.now();
+  for (const auto& [partition, id] : ids) partitions_[partition].topic = id;
   if (recreated.empty()) return recreated;
   revoked(recreated);
-  MOLDAU_TRY(open_partitions(recreated, recreated));
+  MOLDAU_TRY(open_partitions(recreated, recreated, ids));
   return recreated;
 }
 
 value sink_runner::respond(const value& query) {
-  if (!query[note_query].is_null()) {
-    status_.set_note(note::plugin, query[note_query].text());
-    return {};
-  }
+  if (status_.take_report(query)) return {};
   if (query["query"].text() == "defer") {
     is_put_deferred_ = !is_paused_ && !retry_at_ && pending_.all().size() >= deferred_records_min;
     return is_put_deferred_;
@@ -298,11 +301,10 @@ value sink_runner::respond(const value& query) {
 value sink_runner::describe_partition(const value& query) {
   const topic_partition partition{std::string(query["topic"].text()),
                                   partition_id(static_cast<std::int32_t>(query["partition"].integer()))};
-  if (!assigned_.contains(partition)) return {};
-  if (const auto known = topic_ids_.find(partition); known != topic_ids_.end()) {
-    if (query["query"].text() == "topic_id") return known->second.id;
-    if (query["query"].text() == "own_topic_id") return known->second.own_id;
-  }
+  const sink_partition* const state = find_assigned(partition);
+  if (state == nullptr) return {};
+  if (state->topic && query["query"].text() == "topic_id") return state->topic->id;
+  if (state->topic && query["query"].text() == "own_topic_id") return state->topic->own_id;
   if (query["query"].text() == "skipped") topic_notes_.set_skipped(partition, query["offset"].integer());
   if (query["query"].text() == "group_offset") {
     const auto found =
@@ -319,15 +321,18 @@ value sink_runner::describe_partition(const value& query) {
 }
 
 result<void> sink_runner::open_partitions(const std::vector<topic_partition>& partitions,
-                                          const std::vector<topic_partition>& recreated) {
+                                          const std::vector<topic_partition>& recreated, const partition_topics& ids) {
   std::vector<topic_offset> opened;
   for (const topic_partition& one : partitions) {
-    assigned_.insert(one);
+    sink_partition& state = partitions_[one];
+    state.is_assigned = true;
+    if (const auto id = ids.find(one); id != ids.end()) state.topic = id->second;
+    pipeline_.register_partition(one.topic, one.partition.value());
     opened.push_back({one.topic, one.partition.value(), -1});
   }
-  const result<void> done = task_->open(opened);
+  const result<void> done = status_.retry_outage([&] { return task_->open(opened); }, [&] { task_->close(opened); });
   // The group may hold an offset that was meant for the old topic: overwrite it soon.
-  for (const topic_partition& one : recreated) rewinds_[one] = 0;
+  for (const topic_partition& one : recreated) partitions_[one].wanted_seek = 0;
   commit_requested_ = commit_requested_ || !recreated.empty();
   apply_rewinds();
   apply_pauses();
@@ -336,60 +341,19 @@ result<void> sink_runner::open_partitions(const std::vector<topic_partition>& pa
 
 result<void> sink_runner::convert(prepared_batch& prepared) {
   const client::record_batch& batch = prepared.raw;
-  const auto [topic, is_new] = topics_.emplace(batch.topic());
-  if (is_new) env_.tell_topic(*topic);
+  const topic_partition partition{batch.topic(), batch.partition()};
+  if (topics_.insert(partition.topic).second) env_.tell_topic(partition.topic);
   env_.counts->read.fetch_add(static_cast<std::int64_t>(batch.size()), std::memory_order_relaxed);
+  sink_pipeline::topic_state& topic = pipeline_.register_partition(partition.topic, partition.partition.value());
   for (std::size_t i = 0; i < batch.size(); ++i) {
     std::optional<typed_value> content;
     if (i < prepared.values.size()) content = std::move(prepared.values[i]);
-    MOLDAU_TRY(convert(batch, batch.records()[i], *topic, std::move(content)));
+    MOLDAU_TRY(pipeline_.add(topic, partition.partition.value(), batch.records()[i], std::move(content), pending_));
   }
   pending_raw_.push_back(batch);
-  const topic_partition partition{batch.topic(), batch.partition()};
   const std::int64_t next = batch.next_offset().value();
-  unsafe_from_.try_emplace(partition, batch.size() == 0 ? next : batch.begin()->offset.value());
+  partitions_[partition].add_batch(batch.size() == 0 ? next : batch.begin()->offset.value(), next);
   if (batch.size() > 0) topic_notes_.add_batch(partition, batch.records().back().offset.value());
-  read_until_[partition] = next;
-  pending_offsets_[partition] = next;
-  return {};
-}
-
-result<void> sink_runner::convert(const client::record_batch& batch, const record_view& raw, std::string_view topic,
-                                  std::optional<typed_value> content) {
-  const handled_record which{topic, batch.partition().value(), &raw};
-  MOLDAU_TRY_ASSIGN(auto key, errors_.run(stage::key_converter, key_.class_name, which,
-                                          [&] { return convert_part(*key_.by, topic, raw, raw.key); }));
-  if (!key) return {};
-  if (!content) {
-    MOLDAU_TRY_ASSIGN(content, errors_.run(stage::value_converter, value_.class_name, which,
-                                           [&] { return convert_part(*value_.by, topic, raw, raw.value); }));
-    if (!content) return {};
-  }
-  if (rows_.is_active()) {
-    MOLDAU_TRY_ASSIGN(const auto is_kept, errors_.run(stage::value_converter, value_.class_name, which,
-                                                      [&] { return rows_.open(topic, raw, *key, *content); }));
-    if (!is_kept.value_or(false)) return {};
-    if (chain_->empty()) rows_.finish(topic, raw, *key, *content);
-  }
-  if (raw.headers.empty() && chain_->empty()) {
-    pending_.add(topic, batch.partition().value(), raw, *std::move(key), *std::move(content));
-    return {};
-  }
-  MOLDAU_TRY_ASSIGN(auto made, make_sink_record(which, *std::move(key), *std::move(content), header_, errors_));
-  if (!made) return {};
-  record& out = *made;
-  if (chain_->empty()) {
-    pending_.add(std::move(out));
-    return {};
-  }
-  if (chain_->wants_batches()) {
-    untransformed_.emplace_back(std::move(out), which);
-    return {};
-  }
-  MOLDAU_TRY_ASSIGN(auto changed, chain_->apply(std::move(out), errors_, which));
-  if (!changed) return {};
-  rows_.finish(raw, *changed);
-  pending_.add(*std::move(changed));
   return {};
 }
 
@@ -398,19 +362,18 @@ result<void> sink_runner::call_put(std::span<const abi::record> records) {
   const result<void> taken = task_->put(records);
   if (taken) confirm_deferred();
   if (taken || taken.error().retriable()) return taken;
-  deferred_offsets_.clear();
+  for (auto& [partition, state] : partitions_) state.drop_deferred();
   return fatal(with_kafka_wording(taken.error().message, "Exiting WorkerSinkTask due to unrecoverable exception"));
 }
 
 void sink_runner::confirm_deferred() {
   // One of these records may be neither written nor a dead letter.
   if (failure_) return;
-  for (const auto& [partition, offset] : std::exchange(deferred_offsets_, {})) handed_over_[partition] = offset;
+  for (auto& [partition, state] : partitions_) state.confirm_deferred();
   deferred_raw_.clear();
 }
 
 result<void> sink_runner::deliver() {
-  MOLDAU_ASSERT(untransformed_.empty());
   if (!needs_put()) return {};
   // A sink may store offsets with its data: once it has these records, the skipped ones between them never come again.
   MOLDAU_TRY(errors_.flush());
@@ -431,8 +394,7 @@ result<void> sink_runner::deliver() {
   }
   if (failure_) return std::unexpected(*failure_);
   env_.counts->written.fetch_add(static_cast<std::int64_t>(pending_.all().size()), std::memory_order_relaxed);
-  MOLDAU_ASSERT(deferred_offsets_.empty());
-  deferred_offsets_.swap(pending_offsets_);
+  for (auto& [partition, state] : partitions_) state.defer_pending();
   deferred_raw_.swap(pending_raw_);
   if (!is_put_deferred_) confirm_deferred();
   clear_pending();
@@ -442,14 +404,13 @@ result<void> sink_runner::deliver() {
 }
 
 void sink_runner::apply_rewinds() {
-  for (const auto& [partition, to] : std::exchange(rewinds_, {})) {
-    if (!assigned_.contains(partition)) continue;
-    handed_over_[partition] = to;
-    std::int64_t& unsafe = unsafe_from_.try_emplace(partition, to).first->second;
-    unsafe = std::min(unsafe, to);
+  for (auto& [partition, state] : partitions_) {
+    const sink_partition::position to = std::exchange(state.wanted_seek, std::nullopt);
+    if (!to || !state.is_assigned) continue;
+    state.seek(*to);
     forget_pending(partition);
     // Done before the next poll gives anything.
-    static_cast<void>(consumer_->seek(partition, offset(to)));
+    static_cast<void>(consumer_->seek(partition, offset(*to)));
   }
 }
 
@@ -459,18 +420,14 @@ void sink_runner::undo_read_ahead(const topic_partition& partition) {
 
 void sink_runner::forget_pending(const topic_partition& partition) {
   ahead_.drop(partition);
-  pending_offsets_.erase(partition);
-  deferred_offsets_.erase(partition);
   pending_.forget(partition.topic, partition.partition.value());
-  std::erase_if(reported_, [&](const auto& one) { return one.first == partition; });
   if (!needs_put()) clear_pending();
 }
 
 void sink_runner::clear_pending() {
   ahead_.free_later(pending_.clear());
   pending_raw_.clear();
-  pending_offsets_.clear();
-  reported_.clear();
+  for (auto& [partition, state] : partitions_) state.drop_pending();
   if (!std::exchange(retry_at_, std::nullopt)) return;
   status_.recovered(stall::plugin);
   apply_pauses();
@@ -480,8 +437,9 @@ void sink_runner::apply_pauses() {
   if (!consumer_) return;
   std::vector<topic_partition> stopped;
   std::vector<topic_partition> running;
-  for (const topic_partition& one : assigned_) {
-    (is_paused_ || retry_at_ || paused_by_task_.contains(one) ? stopped : running).push_back(one);
+  for (const auto& [partition, state] : partitions_) {
+    if (state.is_assigned)
+      (is_paused_ || retry_at_ || state.is_paused_by_task ? stopped : running).push_back(partition);
   }
   for (const topic_partition& one : stopped) undo_read_ahead(one);
   if (!stopped.empty()) static_cast<void>(consumer_->pause(std::move(stopped)));
@@ -491,24 +449,24 @@ void sink_runner::apply_pauses() {
 std::map<topic_partition, client::committed_offset> sink_runner::safe_offsets() {
   std::map<topic_partition, client::committed_offset> out;
   if (flush_failure_) return out;
-  const auto safe = task_->pre_commit(to_topic_offsets(handed_over_));
+  std::vector<topic_offset> handed_over;
+  for (const auto& [partition, state] : partitions_) {
+    if (const auto next = state.handed_over())
+      handed_over.push_back({partition.topic, partition.partition.value(), *next});
+  }
+  const auto safe = task_->pre_commit(handed_over);
   if (!safe) {
     env_.counts->failed_commits.fetch_add(1, std::memory_order_relaxed);
     flush_failure_ = safe.error();
   }
   if (!safe || has_lost_report_) return out;
   // After a failed flush nothing is handed over at first, and a flush of nothing proves nothing.
-  if (!handed_over_.empty() || unsafe_from_ == read_until_) status_.recovered(stall::flush);
+  const auto is_all_safe = [](const auto& one) { return one.second.safe() == one.second.last_polled(); };
+  if (!handed_over.empty() || std::ranges::all_of(partitions_, is_all_safe)) status_.recovered(stall::flush);
   for (const topic_offset& one : *safe) {
-    const topic_partition partition{one.topic, partition_id(one.partition)};
-    const auto known = handed_over_.find(partition);
-    // A task can't make more safe than it was given.
-    if (known == handed_over_.end() || one.offset < 0 || one.offset > known->second) continue;
-    unsafe_from_[partition] = one.offset;
-    client::committed_offset wanted{.offset = offset(one.offset)};
-    if (const auto last = committed_.find(partition); last == committed_.end() || last->second != wanted) {
-      out.emplace(partition, std::move(wanted));
-    }
+    const auto known = partitions_.find({one.topic, partition_id(one.partition)});
+    if (known == partitions_.end() || !known->second.mark_safe(one.offset) || !known->second.needs_commit()) continue;
+    out.insert_or_assign(known->first, client::committed_offset{.offset = offset(one.offset)});
   }
   if (out.empty()) return out;
   // Commits name the topic, so an offset of a deleted topic would stick to its successor.
@@ -524,11 +482,11 @@ std::map<topic_partition, client::committed_offset> sink_runner::safe_offsets() 
 void sink_runner::commit() {
   auto safe = safe_offsets();
   if (safe.empty()) return;
-  for (const auto& [partition, offset] : safe) committed_.insert_or_assign(partition, offset);
+  for (const auto& [partition, offset] : safe) partitions_.at(partition).mark_committed();
   consumer_->commit(std::move(safe)).then([this](const result<void>& done) {
     (done ? env_.counts->commits : env_.counts->failed_commits).fetch_add(1, std::memory_order_relaxed);
     if (done) return status_.recovered(stall::commit);
-    committed_.clear();
+    for (auto& [partition, state] : partitions_) state.forget_commit();
     const std::string reason = "couldn't commit offsets: " + done.error().message;
     env_.say(severity::warning, reason);
     status_.stalled(stall::commit, reason);
@@ -544,24 +502,27 @@ result<void> sink_runner::recover_from_flush_failure() {
   env_.say(severity::warning, reason + "; they will be handed over again");
   status_.stalled(stall::flush, reason);
   clear_pending();
-  handed_over_.clear();
-  deferred_offsets_.clear();
-  for (const topic_partition& one : assigned_) undo_read_ahead(one);
-  for (const auto& [partition, from] : unsafe_from_) static_cast<void>(consumer_->seek(partition, offset(from)));
+  for (auto& [partition, state] : partitions_) {
+    undo_read_ahead(partition);
+    state.return_to_safe();
+    if (const auto from = state.safe()) static_cast<void>(consumer_->seek(partition, offset(*from)));
+  }
   return {};
 }
 
 void sink_runner::assigned(const std::vector<topic_partition>& partitions) {
   if (failure_) return;
   // Before `open`, where a task seeks to the offsets that it has stored.
-  const auto recreated = check_topic_ids(env_, status_, *admin_, partitions, true, topic_ids_);
-  const result<void> done = recreated ? open_partitions(partitions, *recreated) : std::unexpected(recreated.error());
+  partition_topics ids;
+  const auto recreated = check_topic_ids(env_, status_, *admin_, partitions, true, ids);
+  const result<void> done =
+      recreated ? open_partitions(partitions, *recreated, ids) : std::unexpected(recreated.error());
   if (!done) failure_ = done.error();
 }
 
 async<void> sink_runner::before_revoked() {
   // Otherwise the next owner would write these records again. It has to if this one attempt fails.
-  if (!deferred_offsets_.empty() && !retry_at_ && !failure_ && !flush_failure_) {
+  if (has_deferred() && !retry_at_ && !failure_ && !flush_failure_) {
     const result<void> done = call_put({});
     if (!done && !done.error().retriable() && !failure_) failure_ = done.error();
     apply_rewinds();
@@ -574,20 +535,15 @@ async<void> sink_runner::before_revoked() {
 void sink_runner::revoked(const std::vector<topic_partition>& partitions) {
   std::vector<topic_offset> closed;
   for (const topic_partition& one : partitions) {
-    if (assigned_.erase(one) > 0) closed.push_back({one.topic, one.partition.value(), -1});
+    if (find_assigned(one) != nullptr) closed.push_back({one.topic, one.partition.value(), -1});
+    partitions_.erase(one);
   }
   // Only now: ending a retry resumes the assigned partitions, and the consumer refuses a list with a revoked one.
   for (const topic_partition& one : partitions) {
-    paused_by_task_.erase(one);
-    handed_over_.erase(one);
-    committed_.erase(one);
-    read_until_.erase(one);
-    unsafe_from_.erase(one);
-    rewinds_.erase(one);
     topic_notes_.forget(one);
     forget_pending(one);
   }
-  if (assigned_.empty()) {
+  if (assignment().empty()) {
     status_.recovered(stall::commit);
     status_.recovered(stall::flush);
   }
@@ -595,19 +551,18 @@ void sink_runner::revoked(const std::vector<topic_partition>& partitions) {
 }
 
 result<void> sink_runner::report(const record& which, const error& why) {
-  const std::pair place(topic_partition{which.original_topic, partition_id(which.original_partition)},
-                        which.original_offset);
-  if (reported_.contains(place)) return {};
+  sink_partition* const state = find_assigned({which.original_topic, partition_id(which.original_partition)});
+  if (state != nullptr && state->is_reported(which.original_offset)) return {};
   const record_view* raw = find_original(pending_raw_, which);
-  if (raw == nullptr && deferred_offsets_.contains(place.first)) raw = find_original(deferred_raw_, which);
+  if (raw == nullptr && state != nullptr && state->has_deferred()) raw = find_original(deferred_raw_, which);
   result<void> done = raw == nullptr ? report_late(which, why)
                                      : errors_.give_up(stage::task_put, sink_task_class,
                                                        {which.original_topic, which.original_partition, raw},
-                                                       rows_.explain(which.original_topic, why));
+                                                       pipeline_.explain(which.original_topic, why));
   // The task may store an offset past this record as soon as this returns.
   if (done) done = errors_.flush();
   if (done) {
-    if (raw != nullptr) reported_.insert(place);
+    if (raw != nullptr && state != nullptr) state->mark_reported(which.original_offset);
     return {};
   }
   has_lost_report_ = has_lost_report_ || raw == nullptr;
@@ -617,8 +572,8 @@ result<void> sink_runner::report(const record& which, const error& why) {
 
 result<void> sink_runner::report_late(const record& which, const error& why) {
   ahead_.wait();
-  MOLDAU_TRY_ASSIGN(const auto key, key_.by->to_bytes(which.topic, which.key_schema, which.key));
-  MOLDAU_TRY_ASSIGN(const auto content, value_.by->to_bytes(which.topic, which.value_schema, which.value));
+  MOLDAU_TRY_ASSIGN(const auto key, pipeline_.keys().to_bytes(which.topic, which.key_schema, which.key));
+  MOLDAU_TRY_ASSIGN(const auto content, pipeline_.values().to_bytes(which.topic, which.value_schema, which.value));
   record_view raw{.offset = offset(which.original_offset), .timestamp_ms = which.timestamp_ms.value_or(-1)};
   if (key) raw.key = key->view();
   if (content) raw.value = content->view();

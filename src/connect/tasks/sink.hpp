@@ -11,11 +11,12 @@
 #include <utility>
 #include <vector>
 
-#include "connect/tasks/chain.hpp"
 #include "connect/tasks/errors.hpp"
 #include "connect/tasks/loop.hpp"
 #include "connect/tasks/pending.hpp"
 #include "connect/tasks/read_ahead.hpp"
+#include "connect/tasks/sink_partition.hpp"
+#include "connect/tasks/sink_pipeline.hpp"
 #include "connect/tasks/topic_ids.hpp"
 #include "connect/tasks/topic_notes.hpp"
 #include "moldau/client/admin.hpp"
@@ -33,7 +34,7 @@ class sink_runner {
   void run();
 
  private:
-  using offsets = std::map<topic_partition, std::int64_t>;
+  using partition_topics = std::map<topic_partition, topic_identity>;
 
   [[nodiscard]] static sink_runner& of(void* self) { return *static_cast<sink_runner*>(self); }
 
@@ -47,18 +48,14 @@ class sink_runner {
   /// Makes the batches that were read ahead pending. `got` is read ahead next, or becomes pending if that doesn't pay.
   [[nodiscard]] result<void> advance(client::polled got);
   [[nodiscard]] result<void> convert(prepared_batch& prepared);
-  /// Into `pending_`, unless it is skipped. `topic` is the batch's, as `topics_` has it. `content` is the record's
-  /// value, if that is converted already.
-  [[nodiscard]] result<void> convert(const client::record_batch& batch, const record_view& raw, std::string_view topic,
-                                     std::optional<typed_value> content);
-  [[nodiscard]] result<void> transform_batch();
   /// Has the consumer return the partition's records that were read ahead again.
   void undo_read_ahead(const topic_partition& partition);
   /// Hands over what is pending; it stays so if the task wants to try again.
   [[nodiscard]] result<void> deliver();
   /// Calls `put`. A success confirms the deferred records, and a fatal error abandons them.
   [[nodiscard]] result<void> call_put(std::span<const abi::record> records);
-  [[nodiscard]] bool needs_put() const { return !pending_offsets_.empty() || !deferred_offsets_.empty(); }
+  [[nodiscard]] bool needs_put() const;
+  [[nodiscard]] bool has_deferred() const;
   void confirm_deferred();
   /// Asks the task which offsets are safe. If it can't tell, `flush_failure_` is set and there are none.
   [[nodiscard]] std::map<topic_partition, client::committed_offset> safe_offsets();
@@ -68,6 +65,7 @@ class sink_runner {
   [[nodiscard]] result<void> recover_from_flush_failure();
   void apply_pauses();
   void apply_rewinds();
+  /// Drops the partition's records that the task hasn't taken, after its state has forgotten them.
   void forget_pending(const topic_partition& partition);
   void clear_pending();
   /// Finds assigned partitions whose topic was re-created, has them read from their start, and returns them.
@@ -81,7 +79,11 @@ class sink_runner {
   [[nodiscard]] value describe_partition(const value& query);
   /// `recreated`, some of `partitions`, start at offset 0.
   [[nodiscard]] result<void> open_partitions(const std::vector<topic_partition>& partitions,
-                                             const std::vector<topic_partition>& recreated);
+                                             const std::vector<topic_partition>& recreated,
+                                             const partition_topics& ids);
+  /// Null unless the partition is assigned.
+  [[nodiscard]] sink_partition* find_assigned(const topic_partition& partition);
+  [[nodiscard]] std::vector<topic_partition> assignment() const;
 
   void assigned(const std::vector<topic_partition>& partitions);
   async<void> before_revoked();
@@ -96,16 +98,9 @@ class sink_runner {
   sink_topic_notes topic_notes_{env_, status_};
   error_handler errors_;
   task_loop loop_;
-  std::optional<transform_chain> chain_;
-  sink_rows rows_;
-  /// The converted records of one poll, if the chain wants batches.
-  std::vector<chained_record> untransformed_;
-  named_converter key_;
-  named_converter value_;
-  named_converter header_;
-  /// Only the built-in JSON converter is both costly and known to have no side effects.
+  sink_pipeline pipeline_{env_, errors_};
   bool may_read_ahead_ = false;
-  /// Polled, but not yet counted in any of the offsets below. Pausing a partition takes its records out.
+  /// Polled, but not yet counted in `partitions_`. Pausing a partition takes its records out.
   read_ahead ahead_;
   std::unique_ptr<loaded_task> task_;
   std::optional<client::consumer> consumer_;
@@ -118,36 +113,21 @@ class sink_runner {
   std::chrono::milliseconds refresh_interval_{0};
   executor::time_point refresh_at_;
   executor::time_point topics_checked_at_;
-  /// Those that records have come from; nothing in it moves or goes.
+  /// Those that records have come from.
   std::set<std::string, std::less<>> topics_;
 
-  std::set<topic_partition> assigned_;
-  /// As of the last check. A change closes the partition and opens it again.
-  std::map<topic_partition, topic_identity> topic_ids_;
-  std::set<topic_partition> paused_by_task_;
+  std::map<topic_partition, sink_partition> partitions_;
   bool is_paused_ = false;
   /// Polled and not yet taken by the task, with the fetched bytes for dead letters.
   pending_records pending_;
   std::vector<client::record_batch> pending_raw_;
-  offsets pending_offsets_;
   /// The task was allowed to return from the current `put` before its records are written.
   bool is_put_deferred_ = false;
   /// The last `put`, if it was deferred. Its offsets can't be committed yet, and another `put` must follow at once.
-  offsets deferred_offsets_;
   std::vector<client::record_batch> deferred_raw_;
-  /// Pending records that have been reported: a retry must not send their dead letters again.
-  std::set<std::pair<topic_partition, std::int64_t>> reported_;
   /// Set while the task wants the pending records again. All partitions are paused meanwhile.
   std::optional<executor::time_point> retry_at_;
   std::int64_t retry_after_ms_ = -1;
-  /// Behind the last polled record, and the first record that the task hasn't called safe.
-  offsets read_until_;
-  offsets unsafe_from_;
-  /// Behind what the task has taken, and what of it is committed.
-  offsets handed_over_;
-  std::map<topic_partition, client::committed_offset> committed_;
-  /// Where the task wants to read on, once it isn't being called.
-  offsets rewinds_;
   bool commit_requested_ = false;
   std::optional<error> flush_failure_;
   /// A record that was handed over earlier is neither written nor a dead letter: nothing more may be committed.

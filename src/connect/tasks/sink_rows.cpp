@@ -7,10 +7,14 @@
 #include <utility>
 #include <vector>
 
+#include "connect/converters/record_converter.hpp"
 #include "data/documents.hpp"
 #include "data/json.hpp"
 #include "data/logical_types.hpp"
+#include "data/marked_times.hpp"
+#include "data/opt_in_settings.hpp"
 #include "data/wrapped_rows.hpp"
+#include "moldau/connect/decimal.hpp"
 #include "schema/formats/id_headers.hpp"
 
 namespace moldau::connect {
@@ -62,79 +66,150 @@ typed_value read_document_key(const value& event, const typed_value& key) {
   return id ? typed_value{.value = value::map({{"_id", *id}})} : key;
 }
 
+/// Gives the dates and decimals of `plain` the types that they have in its Extended JSON.
+value restore_document_types(const value& extended, const value& plain) {
+  if (plain.kind() == value_kind::array && plain.items().size() == extended.items().size()) {
+    std::vector<value> items(plain.items().size());
+    for (std::size_t i = 0; i < items.size(); ++i) {
+      items[i] = restore_document_types(extended.items()[i], plain.items()[i]);
+    }
+    return value::array(items);
+  }
+  if (plain.kind() == value_kind::map && plain.map_size() == extended.map_size()) {
+    std::vector<value::entry> entries(plain.map_size());
+    for (std::size_t i = 0; i < entries.size(); ++i) {
+      entries[i] = {plain.map_key(i), restore_document_types(extended.map_value(i), plain.map_value(i))};
+    }
+    return value::map(entries);
+  }
+  if (extended.find("$date") != nullptr) return data::mark_time(data::logical_kind::instant, plain);
+  const value* const digits = extended.find("$numberDecimal");
+  return digits != nullptr ? parse_decimal(digits->text()).value_or(plain) : plain;
+}
+
+/// TimestampConverter leaves Connect's dates and timestamps in a row without a schema, and JSON would make them
+/// numbers.
+void mark_converted_times(typed_value& row) {
+  const auto is_time = [](const value& one) {
+    return one.kind() >= value_kind::date && one.kind() <= value_kind::timestamp;
+  };
+  bool has_times = false;
+  for (std::size_t i = 0; i < row.value.map_size(); ++i) has_times |= is_time(row.value.map_value(i));
+  if (row.schema || !has_times) return;
+  std::vector<value::entry> entries = readable_entries(row);
+  for (auto& [name, one] : entries) {
+    if (!is_time(one)) continue;
+    const schema type = one.kind() == value_kind::date   ? schema::date()
+                        : one.kind() == value_kind::time ? schema::time()
+                                                         : schema::timestamp();
+    one = data::mark_time(data::logical_type_of(type).kind, data::to_readable(type, one));
+  }
+  row.value = value::map(entries);
+}
+
 }  // namespace
 
-sink_rows::sink_rows(std::string_view sink_class, const settings& sink, std::optional<bool> wanted,
-                     std::function<void(const std::string&)> advise)
-    : is_wanted_(wanted.value_or(false)),
-      target_(sink_target::of(sink_class, sink)),
-      keys_(target_.style == value_style::sqlite ? target_.style : value_style::unchanged),
-      values_(target_.style),
-      advise_(std::move(advise)) {
-  is_active_ = wanted.value_or(target_.kind != target_kind::other);
+sink_rows::sink_rows(const sink_declaration& sink, const settings& config, std::optional<bool> wanted)
+    : sink_(sink),
+      is_active_(wanted.value_or(sink.rows == row_need::preferred)),
+      is_wanted_(wanted.value_or(false)),
+      keeps_types_(is_wanted_ && config.flag(data::opt_in::typed_values)),
+      has_transforms_(!config.list("transforms").empty()),
+      keys_(sink.style == value_style::text_times ? sink.style : value_style::unchanged),
+      values_(sink.style, keeps_types_ && sink.needs_decimal_scale) {
   // Debezium's transforms need whole events.
   const auto reads_events = [&](const std::string& name) {
-    const std::string_view type = sink.text("transforms." + name + ".type");
+    const std::string_view type = config.text("transforms." + name + ".type");
     return type.contains("ExtractNew") || type.contains("EventRouter");
   };
   may_open_ =
-      is_wanted_ ? std::ranges::none_of(sink.list("transforms"), reads_events) : data::allows_implicit_rows(sink);
+      is_wanted_ ? std::ranges::none_of(config.list("transforms"), reads_events) : data::allows_implicit_rows(config);
   may_open_ &= is_active_;
 }
 
-sink_rows::topic_state& sink_rows::state_of(std::string_view topic) {
-  const auto found = topics_.find(topic);
-  return found != topics_.end() ? found->second : topics_[std::string(topic)];
+std::expected<std::optional<sink_row>, stage_error> sink_rows::read(const named_converter& keys,
+                                                                    const named_converter& values,
+                                                                    std::string_view topic, const record_view& raw,
+                                                                    std::optional<typed_value>& decoded,
+                                                                    topic_history& history) {
+  const auto refuse_value = [&](error why) {
+    return std::unexpected(stage_error{stage::value_converter, values.class_name, std::move(why)});
+  };
+  result<typed_value> key = convert_part(*keys.by, topic, raw, raw.key);
+  if (!key) return std::unexpected(stage_error{stage::key_converter, keys.class_name, std::move(key).error()});
+  if (!decoded) {
+    result<typed_value> content = convert_part(*values.by, topic, raw, raw.value);
+    if (!content) return refuse_value(std::move(content).error());
+    decoded = *std::move(content);
+  }
+  sink_row row{*std::move(key), *std::exchange(decoded, std::nullopt)};
+  if (may_open_) {
+    result<bool> is_kept = open(raw, row, history);
+    if (!is_kept) return refuse_value(std::move(is_kept).error());
+    if (!*is_kept) return std::nullopt;
+  }
+  if (is_active_ && !has_transforms_) adapt(topic, raw, row, history);
+  return row;
 }
 
-bool sink_rows::is_refused(const value& key, const value& content) const {
-  if (content.kind() == value_kind::string) return target_.refuses_text;
-  if (content.kind() == value_kind::bytes) return target_.refuses_bytes;
-  return target_.refuses_key_fields && key.kind() == value_kind::structure;
+raw_values sink_rows::treatment_of(const value& content) const {
+  return content.kind() == value_kind::string ? sink_.text : sink_.bytes;
+}
+
+bool sink_rows::is_refused(const sink_row& row) const {
+  const value_kind kind = row.content.value.kind();
+  if (kind == value_kind::string || kind == value_kind::bytes) {
+    return treatment_of(row.content.value) == raw_values::refused;
+  }
+  return sink_.ids == document_ids::from_keys && row.key.value.kind() == value_kind::structure;
 }
 
 bool sink_rows::is_event(const value& content) const {
-  if (data::is_document_event(content)) return !target_.applies_document_events;
-  return !target_.applies_events && data::is_change_event(content);
+  if (data::is_document_event(content)) return sink_.events != applied_events::all;
+  return sink_.events == applied_events::none && data::is_change_event(content);
 }
 
-bool sink_rows::is_read_by_sink(const value& content) const {
-  return content.kind() == value_kind::string ? target_.reads_text : target_.reads_bytes;
-}
-
-result<bool> sink_rows::open(std::string_view topic, const record_view& raw, typed_value& key, typed_value& content) {
-  if (!may_open_) return true;
-  if (content.value.is_null()) return open_tombstone(state_of(topic), key, content);
-  if (!is_wanted_ && !has_registry_format(raw, false) && !is_refused(key.value, content.value)) return true;
-  const typed_value inner = data::open_document(content);
+result<bool> sink_rows::open(const record_view& raw, sink_row& row, topic_history& history) const {
+  // MongoDB's source has this key also where it sends documents without their events.
+  if (keeps_types_ && sink_.events != applied_events::all && row.key.value.text().starts_with(R"({"_id")")) {
+    MOLDAU_TRY_ASSIGN(row.key, to_target_document(data::open_document(row.key)));
+  }
+  if (row.content.value.is_null()) return open_tombstone(row, history);
+  if (!is_wanted_ && !has_registry_format(raw, false) && !is_refused(row)) return true;
+  const typed_value inner = data::open_document(row.content);
   if (is_event(inner.value)) {
-    MOLDAU_TRY(open_event(state_of(topic), inner, key, content));
-  } else if (inner.value.kind() != content.value.kind() || (!inner.schema && inner.value.find("_id") != nullptr)) {
-    if (target_.applies_document_events) return true;
-    MOLDAU_TRY_ASSIGN(content, to_target_document(inner));
+    MOLDAU_TRY(open_event(inner, row, history));
+  } else if (inner.value.kind() != row.content.value.kind() || (!inner.schema && inner.value.find("_id") != nullptr)) {
+    if (sink_.events == applied_events::all) return true;
+    MOLDAU_TRY_ASSIGN(row.content, to_target_document(inner));
   }
   return true;
 }
 
 result<typed_value> sink_rows::to_target_document(const typed_value& parsed) const {
+  const bool is_document = parsed.value.kind() == value_kind::map;
   // As Extended JSON, a document keeps its types.
-  const bool keeps_types = target_.kind == target_kind::mongodb && parsed.value.kind() == value_kind::map;
-  return keeps_types ? typed_value{schema::string(), data::to_json(parsed.value)} : data::to_plain_document(parsed);
+  if (is_document && sink_.style == value_style::bson)
+    return typed_value{schema::string(), data::to_json(parsed.value)};
+  MOLDAU_TRY_ASSIGN(typed_value plain, data::to_plain_document(parsed));
+  if (is_document && keeps_types_ && parsed.value.find("_id") != nullptr) {
+    plain.value = restore_document_types(parsed.value, plain.value);
+  }
+  return plain;
 }
 
-result<bool> sink_rows::open_tombstone(topic_state& state, typed_value& key, typed_value& content) const {
-  if (!state.has_opened_events) return true;
+result<bool> sink_rows::open_tombstone(sink_row& row, topic_history& history) const {
+  if (!history.has_opened_events) return true;
   // It repeats the deletion before it, unless compaction has removed that.
-  if (std::exchange(state.deleted_key, std::nullopt) == std::optional(key.value)) return false;
-  if (state.has_documents) {
-    MOLDAU_TRY_ASSIGN(key, to_target_document(read_document_key({}, key)));
+  if (std::exchange(history.deleted_key, std::nullopt) == std::optional(row.key.value)) return false;
+  if (history.has_documents) {
+    MOLDAU_TRY_ASSIGN(row.key, to_target_document(read_document_key({}, row.key)));
   }
-  MOLDAU_TRY(make_deletion(key, content));
+  MOLDAU_TRY(make_deletion(row));
   return true;
 }
 
-result<void> sink_rows::open_event(topic_state& state, const typed_value& event, typed_value& key,
-                                   typed_value& content) const {
+result<void> sink_rows::open_event(const typed_value& event, sink_row& row, topic_history& history) const {
   MOLDAU_TRY_ASSIGN(data::row_change change, data::read_event_row(event));
   if (change.operation == data::row_operation::truncate) {
     return bad_data(
@@ -142,86 +217,87 @@ result<void> sink_rows::open_event(topic_state& state, const typed_value& event,
         "yourself, and skip the record with value.converter.rows=true and errors.tolerance=all");
   }
   const bool deletes = change.operation == data::row_operation::remove;
-  state.has_opened_events = true;
-  state.has_documents = data::is_document_event(event.value);
-  state.deleted_key = deletes ? std::optional(key.value) : std::nullopt;
-  content = std::move(change.row);
-  if (state.has_documents) {
-    MOLDAU_TRY_ASSIGN(key, to_target_document(read_document_key(event.value, key)));
-    MOLDAU_TRY_ASSIGN(content, to_target_document(content));
+  history.has_opened_events = true;
+  history.has_documents = data::is_document_event(event.value);
+  history.deleted_key = deletes ? std::optional(row.key.value) : std::nullopt;
+  row.content = std::move(change.row);
+  if (history.has_documents) {
+    MOLDAU_TRY_ASSIGN(row.key, to_target_document(read_document_key(event.value, row.key)));
+    MOLDAU_TRY_ASSIGN(row.content, to_target_document(row.content));
   }
-  return deletes ? make_deletion(key, content) : result<void>();
+  return deletes ? make_deletion(row) : result<void>();
 }
 
-result<void> sink_rows::make_deletion(const typed_value& key, typed_value& content) const {
-  if (target_.kind == target_kind::json && !target_.handles_tombstones) {
+result<void> sink_rows::make_deletion(sink_row& row) const {
+  if (sink_.deletions == deletion_form::marked_row) {
     // The row before a deletion may have fillers in all columns outside its key.
-    std::vector<value::entry> entries = readable_entries(key);
-    if (entries.empty()) entries = readable_entries(content);
+    std::vector<value::entry> entries = readable_entries(row.key);
+    if (entries.empty()) entries = readable_entries(row.content);
     entries.emplace_back("__deleted", true);
-    content = {.value = value::map(entries)};
-  } else if (target_.skips_tombstones && !is_wanted_) {
+    row.content = {.value = value::map(entries)};
+  } else if (sink_.deletions == deletion_form::skipped && !is_wanted_) {
     return bad_data(fmt::format(
         "the record deletes a row, but this sink only adds rows. To skip deletions, add {} to the connector",
         data::rows_settings));
   } else {
-    content = {};
+    row.content = {};
   }
   return {};
 }
 
-void sink_rows::finish(std::string_view topic, const record_view& raw, typed_value& key, typed_value& content) {
-  if (!is_active_) return;
+void sink_rows::adapt(std::string_view topic, const record_view& raw, sink_row& row, topic_history& history) {
   const bool is_styled = is_wanted_ || has_registry_format(raw, false);
-  if (!is_wanted_ && !content.value.is_null()) check_first_record(topic, content, is_styled);
-  if (is_styled) values_.apply(content.schema, content.value);
-  if (is_wanted_ || has_registry_format(raw, true)) keys_.apply(key.schema, key.value);
-  if (target_.kind != target_kind::search) return;
-  rename_document_id(content);
+  if (!is_wanted_ && !row.content.value.is_null()) check_first_record(topic, row.content, is_styled, history);
+  if (keeps_types_ && has_transforms_ && sink_.style != value_style::unchanged && sink_.style != value_style::bson) {
+    mark_converted_times(row.content);
+  }
+  if (is_styled) values_.apply(row.content.schema, row.content.value);
+  if (is_wanted_ || has_registry_format(raw, true)) keys_.apply(row.key.schema, row.key.value);
+  if (sink_.ids == document_ids::none) return;
+  rename_document_id(row.content);
   // A document's id is one text or number.
-  if (key.value.type() ? key.value.items().size() == 1 : key.value.map_size() == 1) {
-    key = {.value = readable_entries(key).at(0).second};
+  if (row.key.value.type() ? row.key.value.items().size() == 1 : row.key.value.map_size() == 1) {
+    row.key = {.value = readable_entries(row.key).at(0).second};
   }
 }
 
-void sink_rows::finish(const record_view& raw, record& one) {
+void sink_rows::adapt(const record_view& raw, record& one, topic_history& history) {
   if (!is_active_) return;
-  typed_value key{one.key_schema, one.key};
-  typed_value content{one.value_schema, one.value};
-  finish(one.original_topic, raw, key, content);
-  one.key_schema = std::move(key.schema);
-  one.key = std::move(key.value);
-  one.value_schema = std::move(content.schema);
-  one.value = std::move(content.value);
+  sink_row row{{one.key_schema, one.key}, {one.value_schema, one.value}};
+  adapt(one.original_topic, raw, row, history);
+  one.key_schema = std::move(row.key.schema);
+  one.key = std::move(row.key.value);
+  one.value_schema = std::move(row.content.schema);
+  one.value = std::move(row.content.value);
 }
 
-void sink_rows::check_first_record(std::string_view topic, const typed_value& content, bool is_styled) {
-  topic_state& state = state_of(topic);
-  if (std::exchange(state.is_checked, true)) return;
+void sink_rows::check_first_record(std::string_view topic, const typed_value& content, bool is_styled,
+                                   topic_history& history) {
+  if (std::exchange(history.is_checked, true)) return;
   const value inner = data::open_document(content).value;
-  state.has_whole_records =
-      is_event(inner) || (inner.kind() != content.value.kind() && !is_read_by_sink(content.value));
+  history.has_whole_records =
+      is_event(inner) || (inner.kind() != content.value.kind() && treatment_of(content.value) != raw_values::parsed);
   std::string finding;
-  if (state.has_whole_records) {
-    if (target_.has_fixed_table) return;
-    finding = fmt::format("holds {}, which {} whole. To write their rows",
-                          is_event(inner) ? "change events" : "JSON documents in text or bytes",
-                          target_.kind == target_kind::sql ? "a table that the sink creates gets" : "the sink writes");
-  } else if (!is_styled && (values_.changes(content.schema) ||
-                            (target_.writes_base64_decimals && has_decimal_field(content.schema)))) {
+  if (history.has_whole_records) {
+    if (sink_.table == table_origin::created_by_user) return;
+    finding = fmt::format(
+        "holds {}, which {} whole. To write their rows",
+        is_event(inner) ? "change events" : "JSON documents in text or bytes",
+        sink_.table == table_origin::created_by_sink ? "a table that the sink creates gets" : "the sink writes");
+  } else if (!is_styled &&
+             (values_.changes(content.schema) || (sink_.encodes_decimals && has_decimal_field(content.schema)))) {
     finding = "has dates, times or decimals that the sink writes in Connect's encoding. To write their values";
   } else {
     return;
   }
-  advise_(
-      fmt::format("The topic {} {}, add value.converter.rows=true to the connector. Set it to false to keep the output "
-                  "without this note",
-                  topic, finding));
+  history.advice = fmt::format(
+      "The topic {} {}, add value.converter.rows=true to the connector. Set it to false to keep the output "
+      "without this note",
+      topic, finding);
 }
 
-error sink_rows::explain(std::string_view topic, error refusal) const {
-  const auto found = topics_.find(topic);
-  if (found != topics_.end() && found->second.has_whole_records && !target_.has_fixed_table) {
+error sink_rows::explain(const topic_history& history, error refusal) const {
+  if (history.has_whole_records && sink_.table != table_origin::created_by_user) {
     refusal.message +=
         fmt::format(". To write the rows in these records, add {} to the connector", data::rows_settings);
   }

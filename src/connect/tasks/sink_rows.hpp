@@ -1,69 +1,79 @@
 #pragma once
 
-#include <functional>
-#include <map>
+#include <expected>
 #include <optional>
 #include <string>
 #include <string_view>
 
-#include "connect/tasks/sink_target.hpp"
+#include "connect/tasks/chain.hpp"
 #include "connect/tasks/sink_values.hpp"
-#include "moldau/connect/transform.hpp"
+#include "moldau/connect/sink_declaration.hpp"
 #include "moldau/core/record.hpp"
 
 namespace moldau::connect {
 
-/// Applies AutoConverter's setting `rows`: a sink gets the row in a change event or a document, with values in the
-/// style of its target. Without the setting, JSON that the sink can store stays as it would with JsonConverter, and the
-/// user gets advice. For one thread at a time.
+struct sink_row {
+  typed_value key;
+  typed_value content;
+};
+
+/// The facts about a topic's earlier records on which its next row depends.
+struct topic_history {
+  bool is_checked = false;
+  bool has_whole_records = false;
+  bool has_opened_events = false;
+  bool has_documents = false;
+  /// Set while the last record is a deletion.
+  std::optional<value> deleted_key;
+  /// For the user. It is set at most once, and the caller may take it.
+  std::string advice;
+};
+
+/// The step from a record's bytes to the row that a sink accepts. It decodes the record, takes the row out of a change
+/// event or a document, and adapts it to the sink's declaration.
+///
+/// A row depends only on the record and its topic's history. The step neither logs nor counts nor retries; the caller
+/// does that. For one thread at a time, because it caches schemas.
 class sink_rows {
  public:
-  /// Changes nothing.
-  sink_rows() = default;
-  /// `wanted` is the setting. `advise` is called at most once for each topic.
-  sink_rows(std::string_view sink_class, const settings& sink, std::optional<bool> wanted,
-            std::function<void(const std::string&)> advise);
+  /// `wanted` is the user's choice. Without one, JSON that the sink can store stays as it would with JsonConverter, and
+  /// the user gets advice.
+  sink_rows(const sink_declaration& sink, const settings& config, std::optional<bool> wanted);
 
-  [[nodiscard]] bool is_active() const { return is_active_; }
-  /// Call it before the transforms. Returns false for a record to leave out. Errors: `bad_data`.
-  [[nodiscard]] result<bool> open(std::string_view topic, const record_view& raw, typed_value& key,
-                                  typed_value& content);
-  /// Call one of these after the transforms.
-  void finish(std::string_view topic, const record_view& raw, typed_value& key, typed_value& content);
-  void finish(const record_view& raw, record& one);
+  /// Returns nothing for a record to leave out. `decoded` is the record's value if that is decoded already, and is
+  /// consumed unless the key fails. If the sink has transforms, the row isn't adapted yet.
+  [[nodiscard]] std::expected<std::optional<sink_row>, stage_error> read(const named_converter& keys,
+                                                                         const named_converter& values,
+                                                                         std::string_view topic, const record_view& raw,
+                                                                         std::optional<typed_value>& decoded,
+                                                                         topic_history& history);
+  /// For a record that has passed the sink's transforms.
+  void adapt(const record_view& raw, record& one, topic_history& history);
   /// Adds the advice to a sink's refusal of a record whose row wasn't taken out.
-  [[nodiscard]] error explain(std::string_view topic, error refusal) const;
+  [[nodiscard]] error explain(const topic_history& history, error refusal) const;
 
  private:
-  struct topic_state {
-    bool is_checked = false;
-    bool has_whole_records = false;
-    bool has_opened_events = false;
-    bool has_documents = false;
-    /// Set while the last record is a deletion.
-    std::optional<value> deleted_key;
-  };
-
-  [[nodiscard]] topic_state& state_of(std::string_view topic);
-  [[nodiscard]] bool is_refused(const value& key, const value& content) const;
+  [[nodiscard]] bool is_refused(const sink_row& row) const;
   [[nodiscard]] bool is_event(const value& content) const;
-  [[nodiscard]] bool is_read_by_sink(const value& content) const;
+  [[nodiscard]] raw_values treatment_of(const value& content) const;
   [[nodiscard]] result<typed_value> to_target_document(const typed_value& parsed) const;
-  [[nodiscard]] result<bool> open_tombstone(topic_state& state, typed_value& key, typed_value& content) const;
-  [[nodiscard]] result<void> open_event(topic_state& state, const typed_value& event, typed_value& key,
-                                        typed_value& content) const;
-  /// `content` is the row before, or null.
-  [[nodiscard]] result<void> make_deletion(const typed_value& key, typed_value& content) const;
-  void check_first_record(std::string_view topic, const typed_value& content, bool is_styled);
+  /// These two return false for a record to leave out. Errors: `bad_data`.
+  [[nodiscard]] result<bool> open(const record_view& raw, sink_row& row, topic_history& history) const;
+  [[nodiscard]] result<bool> open_tombstone(sink_row& row, topic_history& history) const;
+  [[nodiscard]] result<void> open_event(const typed_value& event, sink_row& row, topic_history& history) const;
+  /// The content is the row before, or null.
+  [[nodiscard]] result<void> make_deletion(sink_row& row) const;
+  void adapt(std::string_view topic, const record_view& raw, sink_row& row, topic_history& history);
+  void check_first_record(std::string_view topic, const typed_value& content, bool is_styled, topic_history& history);
 
-  bool is_active_ = false;
-  bool is_wanted_ = false;
+  sink_declaration sink_;
+  bool is_active_;
+  bool is_wanted_;
+  bool keeps_types_;
+  bool has_transforms_;
   bool may_open_ = false;
-  sink_target target_;
   value_styler keys_;
   value_styler values_;
-  std::function<void(const std::string&)> advise_;
-  std::map<std::string, topic_state, std::less<>> topics_;
 };
 
 }  // namespace moldau::connect

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "data/logical_types.hpp"
+#include "data/padded_decimals.hpp"
 #include "data/wrapped_rows.hpp"
 #include "moldau/connect/decimal.hpp"
 
@@ -20,7 +21,9 @@ value to_styled_leaf(const schema& given, const schema& styled, const value& one
   value readable = data::to_readable(given, one);
   if (readable.kind() != value_kind::decimal) return readable;
   if (styled.type() == schema_type::string) return decimal_text(readable);
-  return given.name() == decimal_name ? parse_decimal(decimal_text(one), styled.scale()).value_or(one) : readable;
+  // Each decimal of BSON has its own scale.
+  if (given.name() != decimal_name && styled.scale() == 0) return readable;
+  return parse_decimal(decimal_text(readable), styled.scale()).value_or(readable);
 }
 
 value to_styled_value(const schema& given, const schema& styled, const value& one) {
@@ -51,17 +54,21 @@ schema value_styler::styled_leaf(const schema& type) const {
   using enum data::logical_kind;
   const data::logical_type logical = data::logical_type_of(type);
   if (type.type() == schema_type::string) return type;
+  if (fixes_scales_ && logical.kind == decimal &&
+      (type.name() != decimal_name || type.scale() == data::padded_decimal_scale)) {
+    return schema::decimal(data::inferred_decimal_scale);
+  }
+  if (style_ == value_style::unchanged) return type;
   if (type.name() == decimal_name) {
     // Query engines round the decimals of all files to the scale of one of them.
     const bool widens = style_ == value_style::parquet && data::has_inferred_scales(given_);
     return widens && type.scale() < data::inferred_decimal_scale ? schema::decimal(data::inferred_decimal_scale) : type;
   }
   if (logical.kind == decimal) {
-    if (style_ == value_style::sqlite) return type;
-    // Each decimal of BSON has its own scale.
+    if (style_ == value_style::text_times) return type;
     return style_ == value_style::bson ? schema::decimal(0) : schema::string();
   }
-  if (style_ == value_style::json || style_ == value_style::sqlite) return schema::string();
+  if (style_ == value_style::json || style_ == value_style::text_times) return schema::string();
   if (!type.name().starts_with("io.debezium.")) return type;
   if (logical.kind == date) return schema::date();
   if (logical.kind != local_timestamp && logical.kind != instant) return schema::string();
@@ -97,7 +104,7 @@ schema value_styler::styled_schema(const schema& type) const {
 }
 
 bool value_styler::changes(const schema& type) {
-  if (style_ == value_style::unchanged || !type) return false;
+  if ((style_ == value_style::unchanged && !fixes_scales_) || !type) return false;
   if (!type.is(given_)) {
     given_ = type;
     styled_ = styled_schema(type);

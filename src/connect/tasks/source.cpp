@@ -122,10 +122,7 @@ source_runner::source_runner(environment in, source_offsets stored)
                [](void* self, const abi::value* partition) {
                  auto& runner = *static_cast<source_runner*>(self);
                  const value& which = value::borrowed(*partition);
-                 if (!which[note_query].is_null()) {
-                   runner.status_.set_note(note::plugin, which[note_query].text());
-                   return abi::value{};
-                 }
+                 if (runner.status_.take_report(which)) return abi::value{};
                  return (runner.transactions_ ? runner.transactions_->find(which) : runner.stored_.find(which)).share();
                },
            .pause = [](void*, abi::text, std::int32_t) {},
@@ -187,9 +184,12 @@ result<void> source_runner::open() {
 }
 
 result<void> source_runner::start_task() {
-  task_ = env_.connector->make_task();
-  if (!task_) return fatal("the plug-in couldn't make a task");
-  return task_->start(env_.config, host_);
+  const auto attempt = [this]() -> result<void> {
+    task_ = env_.connector->make_task();
+    if (!task_) return fatal("the plug-in couldn't make a task");
+    return task_->start(env_.config, host_);
+  };
+  return status_.retry_outage(attempt, [this] { task_->stop(); });
 }
 
 void source_runner::take_report(const client::delivery_report& report) {
@@ -286,6 +286,8 @@ result<void> source_runner::turn() {
   counts.read.fetch_add(polled_, std::memory_order_relaxed);
   counts.in_flight = sent_count_ - counts.written - failed_sends_;
   MOLDAU_TRY(poll_result_);
+  errors_.publish_skips();
+  value_.report_encoded_decimals(status_);
   if (transactions_) {
     MOLDAU_TRY(after_poll(got.has_value()));
   } else if (std::exchange(has_checkpoints_, false)) {

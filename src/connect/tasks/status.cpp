@@ -2,9 +2,13 @@
 
 #include <fmt/format.h>
 
+#include "data/backoff.hpp"
+#include "data/opt_in_settings.hpp"
+
 namespace moldau::connect {
 
 void task_status::set_paused(bool is_paused) {
+  if (!is_started_) set_note(note::edition, env_.edition_note);
   if (std::exchange(is_started_, true) && is_paused == is_paused_) return;
   is_paused_ = is_paused;
   publish();
@@ -27,6 +31,47 @@ void task_status::set_note(note kind, std::string_view text) {
   if (is_started_) publish();
 }
 
+void task_status::warn(std::string_view subject, std::string_view text) {
+  // A status is one record in a topic, and people read it.
+  constexpr std::size_t warnings_max = 20;
+  const auto known = warnings_.find(subject);
+  if (text == (known == warnings_.end() ? std::string_view() : known->second)) return;
+  if (text.empty()) {
+    warnings_.erase(known);
+  } else {
+    env_.say(severity::warning, text);
+    if (known == warnings_.end() && warnings_.size() == warnings_max) return;
+    warnings_.insert_or_assign(std::string(subject), text);
+  }
+  if (is_started_) publish();
+}
+
+bool task_status::take_report(const value& query) {
+  if (const value& text = query[note_query]; !text.is_null()) {
+    set_note(note::plugin, text.text());
+  } else if (const value& warning = query[warning_query]; !warning.is_null()) {
+    warn(query["subject"].text(), warning.text());
+  } else if (!query[skip_query].is_null()) {
+    env_.counts->skipped.fetch_add(1, std::memory_order_relaxed);
+  } else {
+    return false;
+  }
+  return true;
+}
+
+result<void> task_status::retry_outage(const std::function<result<void>()>& attempt,
+                                       const std::function<void()>& undo) {
+  for (int failures = 0;; ++failures) {
+    const result<void> done = attempt();
+    if (done && failures > 0) recovered(stall::start);
+    if (done || !data::opt_in::waits_out(settings({}, env_.config), done.error())) return done;
+    if (failures == 0) env_.say(severity::warning, "can't start yet: " + done.error().message);
+    stalled(stall::start, done.error().message);
+    if (!env_.wishes->wait_ms(data::backoff_ms(250, failures, 5'000))) return done;
+    undo();
+  }
+}
+
 void task_status::report_wait(stall kind, std::string_view subject) {
   const std::string reason = fmt::format("waiting for {}", subject);
   env_.say(severity::warning, reason);
@@ -36,6 +81,7 @@ void task_status::report_wait(stall kind, std::string_view subject) {
 void task_status::publish() {
   std::string trace;
   for (const auto& [kind, reason] : reasons_) trace += fmt::format("Stalled: {}\n", reason);
+  for (const auto& [subject, text] : warnings_) trace += fmt::format("Note: {}\n", text);
   for (const auto& [kind, text] : notes_) {
     if (!text.empty()) trace += fmt::format("Note: {}\n", text);
   }

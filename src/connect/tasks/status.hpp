@@ -1,6 +1,7 @@
 #pragma once
 
 #include <chrono>
+#include <functional>
 #include <future>
 #include <map>
 #include <memory>
@@ -14,13 +15,15 @@
 namespace moldau::connect {
 
 /// The reasons for which a running task makes no progress. Each begins and ends by itself.
-enum class stall : unsigned char { plugin, conversion, dead_letters, brokers, flush, commit };
+enum class stall : unsigned char { start, plugin, conversion, dead_letters, brokers, flush, commit };
 
 /// The subjects of notes, which explain why no records flow although the task works. They raise no alarm.
-enum class note : unsigned char { plugin, topics, skipped, expired, bad_records, rows };
+enum class note : unsigned char { plugin, topics, skipped, expired, bad_records, skip_count, rows, edition };
 
-/// The key of a plug-in's note in `abi::host::stored_offset`; see connectors/common/task_note.hpp.
+/// The keys of a plug-in's reports in `abi::host::stored_offset`; see connectors/common/task_note.hpp.
 inline constexpr std::string_view note_query = "moldau.note";
+inline constexpr std::string_view warning_query = "moldau.warning";
+inline constexpr std::string_view skip_query = "moldau.skipped.record";
 
 /// Publishes a task's state. A task that retries or waits stays RUNNING, and its trace gives the reason.
 /// Belongs to the task's thread.
@@ -36,6 +39,16 @@ class task_status {
   void recovered(stall kind);
   /// An empty text removes the note.
   void set_note(note kind, std::string_view text);
+  /// A note that is also logged as a warning, for data that is being spoilt or exposed. Each subject has one, which an
+  /// empty text removes.
+  void warn(std::string_view subject, std::string_view text);
+  /// Handles a plug-in's note, warning or skipped record. False for any other query.
+  bool take_report(const value& query);
+
+  /// Calls `attempt` until it succeeds or its error isn't an outage that the connector waits out. The task is stalled
+  /// meanwhile. `undo` follows each failure that is retried.
+  [[nodiscard]] result<void> retry_outage(const std::function<result<void>()>& attempt,
+                                          const std::function<void()>& undo);
 
   /// Blocks until `call` has completed. A long wait is published as "waiting for <subject>".
   /// Errors: the call's; `errc::cancelled` if the task is stopping and the call doesn't complete soon.
@@ -73,6 +86,7 @@ class task_status {
   bool is_paused_ = false;
   std::map<stall, std::string> reasons_;
   std::map<note, std::string> notes_;
+  std::map<std::string, std::string, std::less<>> warnings_;
 };
 
 }  // namespace moldau::connect

@@ -4,28 +4,47 @@
 #include <gtest/gtest.h>
 
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
 
 #include "data/json.hpp"
+#include "data/marked_times.hpp"
 #include "moldau/connect/decimal.hpp"
 
 namespace moldau::connect {
 namespace {
 
+/// Returns a given value for any bytes.
+class fixed_converter final : public converter {
+ public:
+  explicit fixed_converter(value content) : content_(std::move(content)) {}
+  result<void> configure(const settings&, bool) override { return {}; }
+  result<std::optional<shared_bytes>> to_bytes(std::string_view, const schema&, const value&) override {
+    return std::nullopt;
+  }
+  result<typed_value> from_bytes(std::string_view, std::optional<bytes_view>) override {
+    return typed_value{content_.type(), content_};
+  }
+
+ private:
+  value content_;
+};
+
 class SinkRows : public ::testing::Test {
  protected:
-  static constexpr std::string_view http = "moldau.connect.http.HttpSinkConnector";
-  static constexpr std::string_view sql = "io.confluent.connect.jdbc.JdbcSinkConnector";
-  static constexpr std::string_view search = "io.confluent.connect.elasticsearch.ElasticsearchSinkConnector";
+  static constexpr sink_declaration http{
+      .rows = row_need::preferred, .style = value_style::json, .deletions = deletion_form::marked_row};
+  static constexpr sink_declaration sql{.rows = row_need::preferred, .bytes = raw_values::refused};
+  static constexpr sink_declaration search{
+      .rows = row_need::preferred, .text = raw_values::refused, .ids = document_ids::from_keys};
   static constexpr std::string_view avro{"\0\0\0\0\1", 5};
 
-  void start(std::string_view sink, std::optional<bool> wanted, properties given = {}) {
-    advice_.clear();
-    rows_ =
-        sink_rows(sink, settings({}, std::move(given)), wanted, [this](const std::string& text) { advice_ += text; });
+  void start(const sink_declaration& sink, std::optional<bool> wanted, properties given = {}) {
+    history_ = {};
+    rows_.emplace(sink, settings({}, std::move(given)), wanted);
   }
   static value event(const char* operation) {
     const schema row = schema::structure().field("day", schema::int32().named("io.debezium.time.Date"));
@@ -37,18 +56,19 @@ class SinkRows : public ::testing::Test {
   }
   /// The key and the value as the sink gets them, or the error's message.
   std::string pass(const value& given, std::string_view bytes = "{") {
-    typed_value key{key_.type(), key_};
-    typed_value content{given.type(), given};
-    const record_view raw{.value = as_bytes(bytes)};
-    const auto is_kept = rows_.open("t", raw, key, content);
-    if (!is_kept) return is_kept.error().message;
-    if (!*is_kept) return "dropped";
-    rows_.finish("t", raw, key, content);
-    return data::to_json(key.value) + " " + data::to_json(content.value);
+    std::optional<typed_value> decoded;
+    const auto read =
+        rows_->read({.by = std::make_unique<fixed_converter>(key_)}, {.by = std::make_unique<fixed_converter>(given)},
+                    "t", {.value = as_bytes(bytes)}, decoded, history_);
+    if (!read) return read.error().why.message;
+    if (!*read) return "dropped";
+    last_ = (*read)->content.value;
+    return data::to_json((*read)->key.value) + " " + data::to_json(last_);
   }
 
-  sink_rows rows_;
-  std::string advice_;
+  std::optional<sink_rows> rows_;
+  topic_history history_;
+  value last_;
   value key_ = value::structure(schema::structure().field("id", schema::int32()), {7});
   std::string whole_ = R"({"id":7} )" + data::to_json(event("c"));
 };
@@ -57,10 +77,10 @@ TEST_F(SinkRows, JsonStaysAsItIsAndGetsAdviceUnlessTheUserHasChosen) {
   start(http, std::nullopt);
   EXPECT_EQ(pass(event("c")), whole_);
   EXPECT_EQ(pass(value()), R"({"id":7} null)");
-  EXPECT_THAT(advice_, ::testing::HasSubstr("value.converter.rows=true"));
+  EXPECT_THAT(history_.advice, ::testing::HasSubstr("value.converter.rows=true"));
   start(http, false);
   EXPECT_EQ(pass(event("c"), avro), whole_);
-  EXPECT_EQ(advice_, "");
+  EXPECT_EQ(history_.advice, "");
 }
 
 TEST_F(SinkRows, ATransformOfValuesOrASinkThatAppliesEventsGetsThemWhole) {
@@ -68,7 +88,7 @@ TEST_F(SinkRows, ATransformOfValuesOrASinkThatAppliesEventsGetsThemWhole) {
   EXPECT_EQ(pass(event("c"), avro), whole_);
   start(sql, true, {{"transforms", "a"}, {"transforms.a.type", "io.debezium.transforms.ExtractNewRecordState"}});
   EXPECT_EQ(pass(event("c")), whole_);
-  start("com.mongodb.kafka.connect.MongoSinkConnector", true, {{"change.data.capture.handler", "RdbmsHandler"}});
+  start({.events = applied_events::all}, true);
   EXPECT_EQ(pass(event("c")), whole_);
 }
 
@@ -80,11 +100,11 @@ TEST_F(SinkRows, ADeletionArrivesOnceOrIsRefused) {
   EXPECT_EQ(pass(event("c")), R"({"id":7} {"day":"1970-01-02"})");
   EXPECT_EQ(pass(value()), R"({"id":7} {"id":7,"__deleted":true})");
   EXPECT_THAT(pass(event("t")), ::testing::HasSubstr("truncated"));
-  start(http, true, {{"behavior.on.null.values", "delete"}});
+  start({.style = value_style::json}, true);
   EXPECT_EQ(pass(event("d")), R"({"id":7} null)");
   start(search, std::nullopt);
   EXPECT_EQ(pass(event("d")), "7 null");
-  start("com.clickhouse.kafka.connect.ClickHouseSinkConnector", std::nullopt);
+  start({.rows = row_need::preferred, .deletions = deletion_form::skipped}, std::nullopt);
   EXPECT_THAT(pass(event("d"), avro), ::testing::HasSubstr("only adds rows"));
 }
 
@@ -93,12 +113,47 @@ TEST_F(SinkRows, ADocumentsIdIsItsKeyAndKeepsItsTypeInMongoDb) {
                      R"("fullDocument":{"_id":{"$oid":"a"}}})");
   start(search, std::nullopt);
   EXPECT_EQ(pass(change), R"("a" {"mongodb_id":"a"})");
-  start("com.mongodb.kafka.connect.MongoSinkConnector", true);
+  start({.style = value_style::bson}, true);
   EXPECT_EQ(pass(change), R"("{\"_id\":{\"$oid\":\"a\"}}" "{\"_id\":{\"$oid\":\"a\"}}")");
   start(sql, true);
   key_ = value::map({{"id", R"({"$oid":"a"})"}});
   EXPECT_EQ(pass(data::parse_json(R"({"op":"d","after":null,"source":{"connector":"mongodb"}})").value()),
             R"({"_id":"a"} null)");
+}
+
+TEST_F(SinkRows, ASinkThatDeclaresNothingGetsWholeRecordsUnlessTheUserAsks) {
+  start({}, std::nullopt);
+  EXPECT_EQ(pass(event("c"), avro), whole_);
+  EXPECT_EQ(history_.advice, "");
+  start({}, true);
+  EXPECT_EQ(pass(event("c")), R"({"id":7} {"day":1})");
+}
+
+TEST_F(SinkRows, TypedValuesKeepTheDatesAndDecimalsOfADocument) {
+  const value document(R"({"_id":1,"at":[{"$date":{"$numberLong":"1000"}}],"sum":{"$numberDecimal":"2.50"},)"
+                       R"("note":"1970-01-01T00:00:01Z"})");
+  key_ = R"({"_id": 1})";
+  start(sql, true, {{"moldau.typed.values", "true"}});
+  EXPECT_EQ(pass(document),
+            R"({"_id":1} {"_id":1,"at":["1970-01-01T00:00:01Z"],"sum":2.50,"note":"1970-01-01T00:00:01Z"})");
+  EXPECT_EQ(data::count_marked_time(last_["at"].items()[0], 3), 1000);
+  EXPECT_EQ(data::marked_kind(last_["note"]), data::logical_kind::none);
+  EXPECT_EQ(last_["sum"].kind(), value_kind::decimal);
+  start(sql, true);
+  pass(document);
+  EXPECT_EQ(data::marked_kind(last_["at"].items()[0]), data::logical_kind::none);
+}
+
+TEST(ValueStyler, GivesADecimalWithoutAScaleOneAndNeverRounds) {
+  const schema row = schema::structure().field("sum", schema::decimal(127));
+  for (const auto& [given, expected] :
+       {std::pair("1.5", "1.500000000000000000"), std::pair("0.1234567890123456789", "0.1234567890123456789")}) {
+    schema type = row;
+    value content = value::structure(row, {parse_decimal(given, 127).value()});
+    value_styler(value_style::unchanged, true).apply(type, content);
+    EXPECT_EQ(type.field_type(0).scale(), 18);
+    EXPECT_EQ(decimal_text(content["sum"]), expected);
+  }
 }
 
 TEST(ValueStyler, KeepsMicrosecondsAndDecimalsWithoutAScale) {

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <tuple>
 
+#include "connect/transforms/unavailable.hpp"
 #include "data/field_path.hpp"
 #include "data/numbers.hpp"
 #include "moldau/connect/decimal.hpp"
@@ -385,6 +386,7 @@ config_definition value_to_key::definition() {
   return {list_key("fields", "Fields of the value that make the key.", true), replace_null_key()};
 }
 result<void> value_to_key::configure(const settings& with) {
+  placeholder_ = read_placeholder(with);
   for (std::string& name : with.list("fields")) {
     if (std::ranges::find(fields_, name) == fields_.end()) fields_.push_back(std::move(name));
   }
@@ -393,6 +395,9 @@ result<void> value_to_key::configure(const settings& with) {
 }
 result<std::optional<record>> value_to_key::apply(record in) {
   MOLDAU_TRY(need_fields({in.value_schema, in.value}));
+  for (const std::string& one : fields_) {
+    if (placeholder_.matches(in.value[one])) return refuse_placeholder(one);
+  }
   if (!in.value_schema) {
     std::vector<value::entry> entries;
     for (const std::string& one : fields_) entries.emplace_back(one, in.value[one]);

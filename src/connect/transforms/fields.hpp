@@ -3,15 +3,19 @@
 #include <map>
 #include <set>
 
+#include "connect/transforms/field_protection.hpp"
 #include "connect/transforms/part.hpp"
+#include "data/placeholder.hpp"
 
 /// Transforms that add, take away and move fields. What they do with null, defaults and missing fields is Kafka's.
 namespace moldau::connect {
 
-class replace_field : public part_transform {
+class replace_field : public part_transform, public field_protection {
  public:
   [[nodiscard]] static config_definition definition();
   result<void> configure(const settings& with) override;
+  [[nodiscard]] const std::set<std::string, std::less<>>& protected_fields() const override { return excluded_; }
+  [[nodiscard]] bool protects_key() const override { return is_key_; }
 
  protected:
   result<typed_value> change(typed_value part, record& whole) override;
@@ -96,10 +100,12 @@ class flatten : public part_transform {
   schema_memory schemas_;
 };
 
-class mask_field : public part_transform {
+class mask_field : public part_transform, public field_protection {
  public:
   [[nodiscard]] static config_definition definition();
   result<void> configure(const settings& with) override;
+  [[nodiscard]] const std::set<std::string, std::less<>>& protected_fields() const override { return fields_; }
+  [[nodiscard]] bool protects_key() const override { return is_key_; }
 
  protected:
   result<typed_value> change(typed_value part, record& whole) override;
@@ -120,6 +126,7 @@ class value_to_key : public transform {
 
  private:
   std::vector<std::string> fields_;
+  data::value_placeholder placeholder_;
   bool replaces_null_ = true;
   schema_memory schemas_;
 };

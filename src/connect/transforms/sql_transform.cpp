@@ -4,7 +4,9 @@
 #include <iterator>
 #include <utility>
 
+#include "connect/transforms/unavailable.hpp"
 #include "data/json.hpp"
+#include "data/opt_in_settings.hpp"
 #include "sql/inference.hpp"
 
 namespace moldau::connect {
@@ -50,6 +52,22 @@ result<typed_value> read_sql_part(const record& from, sql::record_part part) {
   return fail(errc::invalid_config, "a transform has no column _operation; use the change event's field op");
 }
 
+/// Errors: an expression of the query uses a field that holds the placeholder.
+result<void> check_available(std::span<const sql::used_field> fields, const sql::field_view& parent,
+                             const data::value_placeholder& placeholder) {
+  for (const sql::used_field& used : fields) {
+    for (std::size_t i = 0; used.part == sql::record_part::value && i < sql::count_fields(parent); ++i) {
+      const sql::field_view field = sql::field_at(parent, i);
+      if (placeholder.matches(field.value)) return refuse_placeholder(field.name);
+    }
+    const auto found = used.part == sql::record_part::row ? sql::find_field(parent, used.name) : std::nullopt;
+    if (!found) continue;
+    if (placeholder.matches(found->value)) return refuse_placeholder(used.path);
+    MOLDAU_TRY(check_available(used.children, *found, placeholder));
+  }
+  return {};
+}
+
 std::string check_sql_query(std::string_view text) {
   const auto made = sql::record_query::make(std::string(text), false);
   return made ? "" : made.error().message;
@@ -72,24 +90,34 @@ config_definition sql_transform::definition() {
 result<void> sql_transform::configure(const settings& with) {
   MOLDAU_TRY_ASSIGN(auto query,
                     sql::record_query::make(std::string(with.text("query")), !with.flag("allow.missing.fields")));
-  builder_.emplace(query_.emplace(std::move(query)));
+  builder_.emplace(query_.emplace(std::move(query)), with.flag(data::opt_in::typed_values));
+  placeholder_ = read_placeholder(with);
   return {};
 }
 
 /// A condition on fields would drop every tombstone, and the target would keep the deleted rows.
 result<bool> sql_transform::pass_tombstone() const {
-  if (std::ranges::count(query_->plan().items, sql::record_part::key, &sql::selected_item::target) == 0) return true;
-  return fail(
-      errc::invalid_record,
-      "the query sets _key, so this tombstone would delete another key; pass or drop tombstones with the predicate "
-      "RecordIsTombstone");
+  const auto sets = [&](sql::record_part part) {
+    return std::ranges::count(query_->plan().items, part, &sql::selected_item::target) > 0;
+  };
+  if (!sets(sql::record_part::key) && !sets(sql::record_part::topic)) return true;
+  const std::string cause = sets(sql::record_part::key)
+                                ? "the query sets _key, so this tombstone would delete another key"
+                                : "the query sets _topic, so this tombstone would miss its row";
+  return fail(errc::invalid_record, cause + "; pass or drop tombstones with the predicate RecordIsTombstone");
 }
 
 result<std::vector<result<bool>>> sql_transform::apply_all(std::span<record* const> records) {
   std::vector<record*> filled;
   filled.reserve(records.size());
   std::ranges::copy_if(records, std::back_inserter(filled), [](const record* one) { return !one->value.is_null(); });
-  const auto read = [&](std::size_t index, sql::record_part part) { return read_sql_part(*filled[index], part); };
+  const auto read = [&](std::size_t index, sql::record_part part) -> result<typed_value> {
+    const record& one = *filled[index];
+    if (part == sql::record_part::row || part == sql::record_part::value) {
+      MOLDAU_TRY(check_available(query_->plan().fields, {{}, one.value_schema, one.value}, placeholder_));
+    }
+    return read_sql_part(one, part);
+  };
   MOLDAU_TRY_ASSIGN(const auto rows, query_->run(filled.size(), read));
   const auto finish = [&](record& one, const result<sql::computed_row>& row) -> result<bool> {
     if (!row) return std::unexpected(row.error());

@@ -3,6 +3,7 @@
 #include <optional>
 
 #include "connect/transforms/batch_transform.hpp"
+#include "data/placeholder.hpp"
 #include "sql/record_builder.hpp"
 #include "sql/record_query.hpp"
 
@@ -19,6 +20,7 @@ class sql_transform : public batch_transform {
  private:
   [[nodiscard]] result<bool> pass_tombstone() const;
 
+  data::value_placeholder placeholder_;
   std::optional<moldau::sql::record_query> query_;
   std::optional<moldau::sql::record_builder> builder_;
 };

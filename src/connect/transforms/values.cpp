@@ -11,7 +11,9 @@
 #include "connect/data/date_format.hpp"
 #include "connect/data/guess.hpp"
 #include "data/calendar.hpp"
+#include "data/marked_times.hpp"
 #include "data/numbers.hpp"
+#include "data/opt_in_settings.hpp"
 #include "data/quick_typed_json.hpp"
 #include "moldau/connect/decimal.hpp"
 
@@ -132,8 +134,14 @@ result<void> cast::configure(const settings& with) {
     }
   }
   if (!whole_ && fields_.empty()) return fail(errc::invalid_argument, "spec: it names no type");
+  keeps_types_ = with.flag(data::opt_in::typed_values);
   replaces_null_ = with.flag("replace.null.with.default");
   return {};
+}
+value cast::prepare(const schema& type, const value& from, schema_type to) const {
+  if (!keeps_types_ || !type.name().starts_with("io.debezium.")) return from;
+  const bool is_decimal = data::logical_type_of(type).kind == data::logical_kind::decimal;
+  return is_decimal || to == schema_type::string ? data::to_readable(type, from) : from;
 }
 result<value> cast::cast_field(std::string_view name, const value& from, schema_type to) {
   result<value> out = cast_value(from, to);
@@ -184,7 +192,8 @@ result<typed_value> cast::change(typed_value part, record&) {
   for (std::size_t i = 0; i < part.schema.field_count(); ++i) {
     value field = field_value(part.value, i, replaces_null_);
     if (const auto wanted = fields_.find(part.schema.field_name(i)); wanted != fields_.end()) {
-      MOLDAU_TRY_ASSIGN(field, cast_field(wanted->first, field, wanted->second));
+      const value given = prepare(part.schema.field_type(i), field, wanted->second);
+      MOLDAU_TRY_ASSIGN(field, cast_field(wanted->first, given, wanted->second));
     }
     fields.push_back(std::move(field));
   }
@@ -222,10 +231,21 @@ result<void> timestamp_converter::configure(const settings& with) {
            : precision == "microseconds" ? 1000
            : precision == "nanoseconds"  ? 1'000'000
                                          : 1;
+  keeps_types_ = with.flag(data::opt_in::typed_values);
   replaces_null_ = with.flag("replace.null.with.default");
   return {};
 }
-result<std::int64_t> timestamp_converter::to_ms(const value& from) {
+result<std::int64_t> timestamp_converter::to_ms(const schema& type, const value& from) {
+  const data::logical_type logical = data::logical_type_of(type ? type : data::marked_time_type(from));
+  if (keeps_types_ && logical.kind >= data::logical_kind::date && logical.kind <= data::logical_kind::instant) {
+    MOLDAU_TRY_ASSIGN(data::exact_time time, data::read_time(logical, from));
+    const std::int32_t lost_ns = time.nanoseconds % 1'000'000;
+    if (lost_ns != 0 && target_ != "Date") warn_once(field_, "a time lost its digits below a millisecond");
+    time.nanoseconds -= lost_ns;
+    const std::optional<std::int64_t> ms = time.count(3);
+    if (!ms) return bad_data("TimestampConverter can't convert an infinite time");
+    return *ms;
+  }
   switch (from.kind()) {
     case value_kind::date:
       return from.integer() * data::ms_per_day;
@@ -263,9 +283,9 @@ result<value> timestamp_converter::from_ms(std::int64_t ms) const {
   MOLDAU_TRY_ASSIGN(const std::int64_t count, scaled_time(ms, units_));
   return value(count);
 }
-result<value> timestamp_converter::converted(const value& from) {
+result<value> timestamp_converter::converted(const schema& type, const value& from) {
   if (from.is_null()) return from;
-  const result<std::int64_t> ms = to_ms(from);
+  const result<std::int64_t> ms = to_ms(type, from);
   result<value> out = ms ? from_ms(*ms) : std::unexpected(ms.error());
   if (!out && !field_.empty()) out.error().message += fmt::format(", in the field '{}'", field_);
   return out;
@@ -285,7 +305,7 @@ result<value> timestamp_converter::converted_structure(const value& from, const 
   for (std::size_t i = 0; i < type.field_count(); ++i) {
     value field = field_value(from, i, replaces_null_);
     if (type.field_name(i) == field_) {
-      MOLDAU_TRY_ASSIGN(field, converted(field));
+      MOLDAU_TRY_ASSIGN(field, converted(from.type().field_type(i), field));
     }
     fields.push_back(std::move(field));
   }
@@ -293,7 +313,7 @@ result<value> timestamp_converter::converted_structure(const value& from, const 
 }
 result<typed_value> timestamp_converter::change(typed_value part, record&) {
   if (field_.empty()) {
-    MOLDAU_TRY_ASSIGN(part.value, converted(part.value));
+    MOLDAU_TRY_ASSIGN(part.value, converted(part.schema, part.value));
     if (!part.schema) return part;
     const auto make_schema = [&] { return target_schema(part.schema.is_optional()).parts(); };
     MOLDAU_TRY_ASSIGN(part.schema, schemas_.get(part.schema, make_schema));
@@ -303,7 +323,7 @@ result<typed_value> timestamp_converter::change(typed_value part, record&) {
   if (!part.value.is_null()) MOLDAU_TRY(need_fields(part));
   if (!part.schema) {
     std::vector<value::entry> entries = entries_of(part.value);
-    MOLDAU_TRY_ASSIGN(value changed, converted(part.value[field_]));
+    MOLDAU_TRY_ASSIGN(value changed, converted({}, part.value[field_]));
     put_entry(entries, field_, std::move(changed));
     return typed_value{{}, value::map(entries)};
   }

@@ -19,9 +19,12 @@ class cast : public part_transform, public surprise_warnings {
 
  private:
   [[nodiscard]] result<value> cast_field(std::string_view name, const value& from, schema_type to);
+  /// Debezium's dates and times are numbers, which would be cast to their digits.
+  [[nodiscard]] value prepare(const schema& type, const value& from, schema_type to) const;
 
   std::map<std::string, schema_type, std::less<>> fields_;
   std::optional<schema_type> whole_;
+  bool keeps_types_ = false;
   bool replaces_null_ = true;
   schema_memory schemas_;
 };
@@ -35,10 +38,11 @@ class timestamp_converter : public part_transform, public surprise_warnings {
   result<typed_value> change(typed_value part, record& whole) override;
 
  private:
-  [[nodiscard]] result<std::int64_t> to_ms(const value& from);
+  [[nodiscard]] result<std::int64_t> to_ms(const schema& type, const value& from);
   [[nodiscard]] result<value> converted_structure(const value& from, const schema& type);
   [[nodiscard]] result<value> from_ms(std::int64_t ms) const;
-  [[nodiscard]] result<value> converted(const value& from);
+  /// `type` may be none.
+  [[nodiscard]] result<value> converted(const schema& type, const value& from);
   [[nodiscard]] schema target_schema(bool is_optional) const;
 
   std::string field_;
@@ -48,6 +52,8 @@ class timestamp_converter : public part_transform, public surprise_warnings {
   std::int64_t configured_at_ms_ = 0;
   /// How many of the precision's units make a millisecond; -1000 for seconds.
   std::int64_t units_ = 1;
+  /// A field's logical type gives its unit.
+  bool keeps_types_ = false;
   bool replaces_null_ = true;
   schema_memory schemas_;
 };

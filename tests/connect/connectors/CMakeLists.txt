@@ -4,6 +4,10 @@ moldau_test(connectors.examples KIND faults UNITTEST test_examples PACKAGES test
 moldau_test(connectors.http KIND faults UNITTEST test_http TIMEOUT 300 ${common})
 moldau_test(connectors.datagen KIND faults UNITTEST test_datagen TIMEOUT 300 ${common})
 moldau_test(connectors.mqtt KIND faults UNITTEST test_mqtt PACKAGES test_mqtt ${common})
+foreach(suite edition whole_copy)
+  moldau_test(connectors.${suite} KIND cli SLOW UNITTEST test_${suite} NEEDS sql_engine PACKAGES test_databases TIMEOUT 600
+              ${common})
+endforeach()
 # It downloads chDB, which is large.
 moldau_test(connectors.clickhouse KIND interop UNITTEST test_clickhouse ${common}
             ENVIRONMENT MOLDAU_CLICKHOUSE_TESTS=$<TARGET_FILE:clickhouse_connector_tests>)

@@ -1,15 +1,15 @@
-#include "placeholder.hpp"
+#include "data/placeholder.hpp"
 
 #include <algorithm>
 
 #include "data/base64.hpp"
 #include "data/json.hpp"
 
-namespace moldau::connectors::sql {
+namespace moldau::data {
 
 value_placeholder::value_placeholder(std::string_view text) : text_(text) {
   if (text.empty()) return;
-  const std::string base64 = data::to_base64(as_bytes(text));
+  const std::string base64 = to_base64(as_bytes(text));
   std::string url_safe = base64;
   std::ranges::replace(url_safe, '+', '-');
   std::ranges::replace(url_safe, '/', '_');
@@ -23,7 +23,7 @@ value_placeholder::value_placeholder(std::string_view text) : text_(text) {
 
 std::string value_placeholder::as_json() const {
   std::string quoted;
-  data::append_json_string(quoted, text_);
+  append_json_string(quoted, text_);
   return "{" + quoted + ":" + quoted + "}";
 }
 
@@ -51,4 +51,4 @@ bool value_placeholder::matches(const connect::value& one) const {
   }
 }
 
-}  // namespace moldau::connectors::sql
+}  // namespace moldau::data

@@ -6,7 +6,9 @@
 
 #include "moldau/connect/value.hpp"
 
-namespace moldau::connectors::sql {
+namespace moldau::data {
+
+inline constexpr std::string_view default_placeholder = "__debezium_unavailable_value";
 
 /// `unavailable.value.placeholder`: change data capture sends it for a large value that an update has left alone.
 /// Its form depends on the field's type, on `binary.handling.mode` and on the converter.
@@ -31,4 +33,4 @@ class value_placeholder {
   std::vector<std::string> forms_;
 };
 
-}  // namespace moldau::connectors::sql
+}  // namespace moldau::data

@@ -1,0 +1,141 @@
+#include "connect/edition.hpp"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <array>
+#include <cstdint>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "data/opt_in_settings.hpp"
+
+namespace moldau::connect {
+namespace {
+
+enum class default_scope : std::uint8_t {
+  all,
+  sinks,
+  /// Connectors whose definition has the setting.
+  declaring,
+};
+
+struct edition_default {
+  std::string_view name;
+  std::string_view value;
+  default_scope scope = default_scope::all;
+  /// It changes the records in a topic or the rows in a target.
+  bool changes_form = false;
+  /// Older settings of the same subject, which win in the connector and in the worker.
+  std::array<std::string_view, 2> unless = {};
+};
+
+/// A released edition never changes.
+constexpr edition_default edition_2027[] = {
+    {data::opt_in::rows, "true", default_scope::sinks, true, {"value.converter.rows"}},
+    {data::opt_in::typed_values, "true", default_scope::all, true},
+    {data::opt_in::keep_nulls, "true"},
+    {"clear.missing.fields", "true", default_scope::declaring, true},
+    {"key.by.primary.key", "true", default_scope::declaring, true},
+    {"timestamp.granularity", "micros_logical", default_scope::declaring, true},
+    {"change.stream.full.document", "updateLookup", default_scope::declaring},
+    {data::opt_in::retry_outages, "true", default_scope::all, false, {"max.retries", "connection.attempts"}},
+    {data::opt_in::topics_refresh_ms,
+     "3000",
+     default_scope::sinks,
+     false,
+     {"consumer.override.metadata.max.age.ms", "consumer.metadata.max.age.ms"}},
+    {data::opt_in::skip_only_bad_records, "true"},
+    {data::opt_in::strict_masks, "true"},
+};
+
+bool has_edition(const worker_config& worker, const properties& config) {
+  const auto own = config.find(data::opt_in::edition);
+  return detail::trim(own != config.end() ? own->second : worker.text(data::opt_in::edition)) == "2027";
+}
+
+std::vector<edition_default> find_defaults(const worker_config& worker, const plugin& type, const properties& config) {
+  std::vector<edition_default> out;
+  if (!has_edition(worker, config)) return out;
+  const config_definition keys = type.definition();
+  const auto is_given = [&](std::string_view name) { return config.contains(name) || worker.is_given(name); };
+  for (const edition_default& one : edition_2027) {
+    if (one.scope == default_scope::sinks && type.kind != abi::plugin_kind::sink) continue;
+    if (one.scope == default_scope::declaring && std::ranges::count(keys, one.name, &config_key::name) == 0) continue;
+    const auto wins = [&](std::string_view name) { return !name.empty() && is_given(name); };
+    if (!config.contains(one.name) && std::ranges::none_of(one.unless, wins)) out.push_back(one);
+  }
+  return out;
+}
+
+}  // namespace
+
+config_key edition_key() {
+  return {.name = std::string(data::opt_in::edition),
+          .importance = importance::high,
+          .doc = "2027 gives connectors the defaults that keep a copy right. A connector's own setting wins",
+          .choices = {"2027", "none"}};
+}
+
+config_definition opt_in_keys() {
+  const auto flag = [](std::string_view name, std::string doc) {
+    return config_key{
+        .name = std::string(name), .type = config_type::boolean, .default_value = "false", .doc = std::move(doc)};
+  };
+  return {
+      edition_key(),
+      flag(data::opt_in::rows, "Whether a sink gets the rows in change events and documents, with any converter."),
+      flag(data::opt_in::typed_values, "Whether dates and decimals keep their types where there is no schema."),
+      flag(data::opt_in::keep_nulls, "Whether converters and transforms default to replace.null.with.default=false."),
+      flag(data::opt_in::retry_outages, "Whether an outage is retried for ever, also at the start."),
+      {.name = std::string(data::opt_in::topics_refresh_ms),
+       .type = config_type::int64,
+       .doc = "Milliseconds between two searches for the topics of topics.regex.",
+       .least = 1},
+      flag(data::opt_in::skip_only_bad_records,
+           "Whether errors.tolerance=all leaves all else as it is, and reports the records that it skips."),
+      flag(data::opt_in::strict_masks, "Whether a task fails if a schema proves that a mask matches nothing.")};
+}
+
+properties edition_defaults(const worker_config& worker, const plugin& type, const properties& config) {
+  properties out;
+  for (const edition_default& one : find_defaults(worker, type, config)) out.emplace(one.name, one.value);
+  return out;
+}
+
+properties with_edition(const worker_config& worker, const plugin& type, properties config) {
+  config.merge(edition_defaults(worker, type, config));
+  return config;
+}
+
+rt::task<result<std::string>> apply_edition(const worker_config& worker, const plugin& type, std::string connector,
+                                            bool has_progress, offset_store& memory, properties& config) {
+  const std::string owner = "__moldau_edition." + connector;
+  const value key = value::map({{"began_with", "edition"}});
+  const bool is_wanted = has_edition(worker, config);
+  if (is_wanted) MOLDAU_CO_TRY(co_await memory.catch_up());
+  const bool is_remembered = !memory.table().find(owner, key).is_null();
+  const bool has_begun_with_edition = has_progress ? is_remembered : is_wanted;
+  if (has_begun_with_edition != is_remembered) {
+    const value entry = has_begun_with_edition ? value::map({{"edition", "2027"}}) : value();
+    auto entries = memory.table().to_write(owner, {{key, entry}});
+    MOLDAU_CO_TRY(co_await memory.write(std::move(entries)));
+  }
+  std::vector<std::string> left_out;
+  for (const edition_default& one : find_defaults(worker, type, config)) {
+    if (one.changes_form && !has_begun_with_edition) {
+      left_out.push_back(fmt::format("{}={}", one.name, one.value));
+    } else {
+      config.emplace(one.name, one.value);
+    }
+  }
+  if (left_out.empty()) co_return std::string();
+  co_return fmt::format(
+      "The connector began without the edition, so its records keep their form. To change that, add {} to it, or stop "
+      "it and reset its offsets",
+      fmt::join(left_out, " and "));
+}
+
+}  // namespace moldau::connect

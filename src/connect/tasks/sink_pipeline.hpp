@@ -1,0 +1,69 @@
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "connect/tasks/chain.hpp"
+#include "connect/tasks/pending.hpp"
+#include "connect/tasks/sink_rows.hpp"
+
+namespace moldau::connect {
+
+/// Takes a sink's records through `sink_rows` and the transforms, and handles the bad ones. A task and its preview use
+/// the same pipeline. Belongs to the task's thread.
+class sink_pipeline {
+ public:
+  /// It keeps its address as long as the pipeline lives.
+  struct topic_state {
+    std::string_view name;
+    topic_history history = {};
+    bool has_several_partitions = false;
+    bool has_warned_of_order = false;
+  };
+
+  sink_pipeline(const environment& env, error_handler& errors) : env_(env), errors_(errors) {}
+
+  /// Makes the converters and transforms. `advise` is called at most once for each topic.
+  [[nodiscard]] result<void> start(std::function<void(const std::string&)> advise);
+
+  /// Returns the state of the partition's topic.
+  topic_state& register_partition(std::string_view topic, std::int32_t partition);
+  /// Adds the record to `to`, unless it is skipped. Some records wait for `flush`, and `raw` must live until then.
+  /// `decoded` is the record's value, if that is decoded already.
+  [[nodiscard]] result<void> add(topic_state& topic, std::int32_t partition, const record_view& raw,
+                                 std::optional<typed_value> decoded, pending_records& to);
+  [[nodiscard]] result<void> flush(pending_records& to);
+
+  /// Adds advice to the sink's refusal of a record.
+  [[nodiscard]] error explain(std::string_view topic, error refusal) const;
+  [[nodiscard]] converter& keys() const { return *key_.by; }
+  [[nodiscard]] converter& values() const { return *value_.by; }
+  /// Only the built-in JSON converters are both costly and known to have no side effects.
+  [[nodiscard]] bool may_decode_ahead() const;
+
+ private:
+  [[nodiscard]] std::optional<bool> wants_rows() const;
+  void check_order(topic_state& topic);
+  void add_transformed(topic_state& topic, const record_view& raw, record one, pending_records& to);
+  void pass_advice(topic_state& topic);
+
+  const environment& env_;
+  error_handler& errors_;
+  std::function<void(const std::string&)> advise_;
+  sink_declaration sink_;
+  named_converter key_;
+  named_converter value_;
+  named_converter header_;
+  std::optional<transform_chain> chain_;
+  std::optional<sink_rows> rows_;
+  std::map<std::string, topic_state, std::less<>> topics_;
+  /// The records since the last `flush`, if the chain wants batches.
+  std::vector<chained_record> untransformed_;
+};
+
+}  // namespace moldau::connect

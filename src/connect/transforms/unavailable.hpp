@@ -1,0 +1,24 @@
+#pragma once
+
+#include <string>
+#include <string_view>
+
+#include "data/placeholder.hpp"
+#include "moldau/connect/connector.hpp"
+
+/// Change data capture sends a placeholder for a large value that an update has left alone. Whatever a transform
+/// computed from it would be wrong.
+namespace moldau::connect {
+
+[[nodiscard]] inline data::value_placeholder read_placeholder(const settings& with) {
+  constexpr std::string_view key = "unavailable.value.placeholder";
+  return data::value_placeholder(with.has(key) ? with.text(key) : data::default_placeholder);
+}
+
+[[nodiscard]] inline std::unexpected<error> refuse_placeholder(std::string_view field) {
+  return bad_data("the field " + std::string(field) +
+                  " holds only the placeholder for a large value that an update has left alone. Set REPLICA IDENTITY "
+                  "FULL on the source table to get whole rows");
+}
+
+}  // namespace moldau::connect

@@ -1,0 +1,269 @@
+"""The defaults of edition 2027, and the warnings that connectors get without it."""
+
+import json
+import unittest
+from decimal import Decimal
+
+from pipelines import EDITION, PLAIN_JSON, UPSERTS, PipelineTest, transform
+from testbed.guide import example
+from testbed.ports import free_port
+from testbed.tool import run
+
+
+def document_event(operation, document):
+    key = {"_id": document["_id"]}
+    event = {"_id": {}, "ns": {}, "operationType": operation, "documentKey": key, "fullDocument": document}
+    return f"{json.dumps(key)}\t{json.dumps(event)}\n"
+
+
+class EditionTest(PipelineTest):
+    def produce(self, topic, *lines):
+        self.tool("produce", topic, stdin="".join(f"{line}\n" for line in lines))
+
+    def check(self, settings, *options):
+        file = self.folder / "checked.json"
+        file.write_text(json.dumps({"name": "checked", "config": {key: str(text) for key, text in settings.items()}}))
+        return run("connect", "check", file, *options, bootstrap=self.broker.bootstrap)
+
+
+class Rows(EditionTest):
+    def test_the_guides_pair_copies_a_table(self):
+        self.postgres.run("CREATE TABLE prices (id int PRIMARY KEY, price numeric(9,2), day date);"
+                          "INSERT INTO prices VALUES (1, 2.50, '2024-02-29')", "shop")
+        self.tool("topic", "create", "shop-prices")
+        self.create("prices-source", example("editions.md", "prices-source.properties") | self.jdbc("shop"))
+        self.create("prices-sink", example("editions.md", "prices-sink.properties") | self.jdbc("copies"))
+        self.until("the row arrives", lambda: self.postgres_rows("prices"))
+        self.assertEqual(self.postgres_rows("prices"), self.postgres_rows("prices", "shop"))
+        self.assertEqual(self.postgres_types("prices"), self.postgres_types("prices", "shop"))
+
+    def test_a_document_keeps_its_types_and_loses_a_removed_field(self):
+        first = {"_id": 1, "email": "a@example.org", "seen": {"$date": 1709249415250}, "sum": {"$numberDecimal": "2.5"}}
+        self.tool("produce", "people", "-K", "\t", stdin=document_event("insert", first))
+        self.create("cleared", self.postgres_sink("people", "cleared") | UPSERTS | EDITION)
+        self.create("kept", self.postgres_sink("people", "kept") | UPSERTS | {"value.converter.rows": "true"})
+        self.until("the document arrives", lambda: self.postgres_rows("cleared"))
+        self.assertEqual(self.postgres_types("cleared"),
+                         {"_id": "int8", "email": "text", "seen": "timestamptz", "sum": "numeric"})
+        self.postgres.run("ALTER TABLE cleared ADD origin text DEFAULT 'own'", "copies")
+        self.tool("produce", "people", "-K", "\t",
+                  stdin=document_event("update", {"_id": 1, "sum": {"$numberDecimal": "0.125"}}))
+        expected = [{"_id": 1, "email": None, "seen": None, "sum": Decimal("0.125"), "origin": "own"}]
+        self.until("the fields are null", lambda: self.postgres_rows("cleared") == expected)
+        self.wait_for_status("kept", "lacks the field email", "clear.missing.fields=true")
+        self.assertEqual(self.postgres_rows("kept")[0]["email"], "a@example.org")
+
+    def test_a_time_that_is_computed_from_plain_json_is_a_time(self):
+        self.produce("visits", '{"at":1709249415}')
+        query = transform("Sql", query='SELECT to_timestamp("at") AS seen, to_timestamp("at")::DATE AS day FROM record')
+        self.create("visits", self.postgres_sink("visits", "visits") | {"auto.create": "true"} | query | EDITION)
+        self.until("the row arrives", lambda: self.postgres_rows("visits"))
+        self.assertEqual(self.postgres_rows("visits"), [{"seen": "2024-02-29T23:30:15+00:00", "day": "2024-02-29"}])
+        self.assertEqual(self.postgres_types("visits"), {"seen": "timestamptz", "day": "date"})
+
+    def test_transforms_know_the_unit_of_a_polled_timestamp(self):
+        self.postgres.run("CREATE TABLE stamps (id int PRIMARY KEY, at timestamp);"
+                          "INSERT INTO stamps VALUES (1, '2024-02-29 23:30:15.25')", "shop")
+        for change, expected in (
+                (transform("TimestampConverter$Value", field="at", target_type="string", format="yyyy-MM-dd"),
+                 "2024-02-29"),
+                (transform("Cast$Value", spec="at:string"), "2024-02-29T23:30:15.250")):
+            done = self.check(self.polling_source("stamps") | change | EDITION, "-n", 1)
+            self.assertEqual(done.json, {"topic": "stamps", "key": {"id": 1}, "value": {"id": 1, "at": expected}})
+
+    def test_plain_json_has_decimals_as_numbers_or_the_source_warns(self):
+        self.postgres.run("CREATE TABLE sums (id int PRIMARY KEY, sum numeric(9,2)); INSERT INTO sums VALUES (1, 2.5)",
+                          "shop")
+        source = self.polling_source("sums") | PLAIN_JSON
+        self.assertIn('value: {"id":1,"sum":2.50}', self.check(source | EDITION, "-n", 1).err)
+        chosen = self.check(source | EDITION | {"value.converter.decimal.format": "BASE64"}, "-n", 1).err
+        self.assertIn('"sum":"APo="', chosen)
+        self.assertNotIn("moldau.typed.values", chosen)
+        self.create("sums", source)
+        self.wait_for_status("sums", "in base64", "moldau.typed.values=true")
+
+    def test_a_running_sink_keeps_its_form_until_it_is_told_otherwise(self):
+        fields = [{"field": "day", "type": "int32", "name": "org.apache.kafka.connect.data.Date", "version": 1}]
+        line = json.dumps({"schema": {"type": "struct", "fields": fields}, "payload": {"day": 1}})
+        self.produce("days", line)
+        old, new = self.file_sink("days", "old"), self.file_sink("days", "new") | EDITION
+        self.create("old", old)
+        self.create("new", new)
+        self.until("both have written", lambda: self.file_rows("old") and self.file_rows("new"))
+        self.worker.create("old", old | EDITION)
+        self.worker.create("new", new | {"tasks.max": 2})
+        self.wait_for_status("old", "began without the edition", "add moldau.rows=true and moldau.typed.values=true")
+        self.produce("days", line)
+        self.until("both have written again", lambda: min(len(self.file_rows("old")), len(self.file_rows("new"))) == 2)
+        self.assertEqual(self.file_rows("old"), [{"day": 1}] * 2)
+        self.assertEqual(self.file_rows("new"), [{"day": "1970-01-02"}] * 2)
+        self.worker.create("old", old | EDITION | {"moldau.rows": "true", "moldau.typed.values": "true"})
+        self.until("the note is gone", lambda: self.status("old").split() == ["RUNNING"] * 2)
+        self.produce("days", line)
+        self.until("the new form is written", lambda: self.file_rows("old")[-1] == {"day": "1970-01-02"})
+
+    def test_an_unknown_edition_is_refused(self):
+        self.assertIn("must be one of: 2027", self.check(self.file_sink("any", "any") | {"moldau.edition": "2026"}).err)
+
+
+class Operation(EditionTest):
+    def test_an_outage_is_waited_out_also_at_the_start(self):
+        self.postgres.run("CREATE TABLE late (id int PRIMARY KEY); INSERT INTO late VALUES (1)", "shop")
+        self.tool("topic", "create", "late")
+        sink = self.postgres_sink("late", "late") | UPSERTS | EDITION | {"retry.backoff.ms": 10}
+        self.postgres.stop()
+        try:
+            self.assertIn("Could not connect", self.check(sink, "-n", 0).err)
+            with self.assertRaisesRegex(AssertionError, "Could not connect"):
+                self.worker.create("impatient", sink | {"max.retries": 1})
+            self.create("late-source", self.polling_source("late") | EDITION)
+            self.create("late-sink", sink)
+            for name in ("late-source", "late-sink"):
+                self.wait_for_status(name, "RUNNING Stalled:")
+        finally:
+            self.postgres.start()
+        self.until("the row arrives", lambda: self.postgres_rows("late") == [{"id": 1}])
+
+        self.postgres.stop()
+        try:
+            self.tool("produce", "late", "-K", "\t", stdin="%s\t%s\n" % (
+                (json.dumps({"schema": {"type": "struct", "fields": [{"field": "id", "type": "int32"}]},
+                             "payload": {"id": 2}}),) * 2))
+            self.until("max.retries is exceeded", lambda: self.worker.log_text().count("[late-sink-0] will retry") > 11)
+            self.wait_for_status("late-sink", "RUNNING Stalled:")
+        finally:
+            self.postgres.start()
+        self.until("the next row arrives", lambda: len(self.postgres_rows("late")) == 2)
+        for name in ("late-source", "late-sink"):
+            self.until("the stall is over", lambda name=name: self.status(name).split() == ["RUNNING"] * 2)
+
+    def test_other_targets_may_be_down_when_their_sinks_are_created(self):
+        port = free_port()
+        url = f"http://127.0.0.1:{port}"
+        self.produce("waiting", '{"id":1}')
+        for name, settings in {
+                "http": {"connector.class": "HttpSink", "http.api.url": url},
+                "search": {"connector.class": "ElasticsearchSink", "connection.url": url, "key.ignore": "true",
+                           "retry.backoff.ms": 1},
+                "clickhouse": {"connector.class": "ClickHouseSink", "hostname": "127.0.0.1", "port": port},
+                "s3": {"connector.class": "io.confluent.connect.s3.S3SinkConnector", "store.url": url, "flush.size": 1,
+                       "s3.bucket.name": "lake", "format.class": "JsonFormat", "aws.access.key.id": "a",
+                       "aws.secret.access.key": "b"}}.items():
+            with self.subTest(name):
+                self.create(name, settings | EDITION | {"topics": "waiting"})
+                self.wait_for_status(name, "RUNNING Stalled:")
+
+    def test_a_new_topic_that_matches_is_found_long_before_the_metadata_expire(self):
+        sink = self.file_sink("", "matched") | {"topics.regex": "match-.*"} | EDITION
+        self.create("matched", sink)
+        self.wait_for_status("matched", "No topic matches")
+        self.produce("match-1", '{"id":1}')
+        self.until("the record arrives", lambda: self.file_rows("matched") == [{"id": 1}])
+
+    def test_only_bad_records_are_skipped_and_each_is_reported(self):
+        self.produce("mixed", '{"id":1}', '{"id":', '{"id":2,"name":"new"}')
+        tolerant = {"auto.create": "true", "errors.tolerance": "all"} | EDITION
+        self.create("mixed", self.sqlite_sink("mixed", "mixed") | tolerant)
+        self.until("the good records arrive",
+                   lambda: self.sqlite_rows("mixed") == [{"id": 1, "name": None}, {"id": 2, "name": "new"}])
+        self.wait_for_status("mixed", "has skipped 1 bad record")
+        self.assertRegex(self.worker.log_text(), "skipped a bad record: .* offset 1 of partition 0 of topic mixed")
+
+        (self.folder / "id.avsc").write_text('{"type":"record","name":"Id","fields":[{"name":"id","type":"int"}]}')
+        self.tool("produce", "avro", "--value-schema", self.folder / "id.avsc", "--schema-registry", self.registry,
+                  stdin='{"id":1}\n')
+        self.create("avro", self.sqlite_sink("avro", "avro") | tolerant)
+        self.wait_for_status("avro", "FAILED", "schema.registry.url")
+
+
+class Warnings(EditionTest):
+    def test_a_mask_that_matches_nothing_warns_or_fails(self):
+        self.postgres.run("CREATE TABLE users (id int PRIMARY KEY, email text); INSERT INTO users VALUES (1, 'a@b')",
+                          "shop")
+        capture, polling = self.capturing_source("users"), self.polling_source("users")
+        for source, text in ((capture | {"column.exclude.list": "users.email"}, "as in public.users.email"),
+                             (capture | {"column.mask.with.3.chars": "public.users.mail"}, "has no such column"),
+                             (capture | transform("MaskField$Value", fields="email"), "put ExtractNewRecordState before"),
+                             (polling | transform("ReplaceField$Value", exclude="mail"), "doesn't find the field mail")):
+            with self.subTest(text):
+                warned, failed = self.check(source, "-n", 1), self.check(source | EDITION | {"errors.tolerance": "all"})
+                self.assertEqual((warned.code, failed.code, failed.out), (0, 1, ""))
+                self.assertIn(text, warned.err)
+                self.assertIn(text, failed.err)
+        for source in (capture | {"column.exclude.list": r"public\.users\.email"},
+                       polling | transform("MaskField$Value", fields="email")):
+            done = self.check(source | EDITION, "-n", 1)
+            self.assertEqual(done.code, 0, done.err)
+            self.assertNotIn("a@b", done.out)
+            self.assertNotRegex(done.err, "matches no|find the field|not found")
+        later = self.check(capture | {"column.exclude.list": "public.later.email"} | EDITION, "-n", 1)
+        self.assertEqual(later.code, 0)
+        self.assertIn("matches no column", later.err)
+
+    def test_a_renamed_column_never_reaches_the_topic(self):
+        self.postgres.run("CREATE TABLE staff (id int PRIMARY KEY, email text); INSERT INTO staff VALUES (1, 'a@b')",
+                          "shop")
+        self.tool("topic", "create", "staff.public.staff")
+        self.create("staff", self.capturing_source("staff") | {"column.exclude.list": "public.staff.email"} | EDITION)
+        self.tool("consume", "staff.public.staff", "-c", 1)
+        self.postgres.run("ALTER TABLE staff RENAME email TO mail; INSERT INTO staff VALUES (2, 'c@d')", "shop")
+        self.wait_for_status("staff", "FAILED", "If it was renamed")
+        self.assertNotIn("@", self.tool("consume", "staff.public.staff", "-e"))
+
+    def test_an_excluded_table_without_its_schema_is_reported(self):
+        self.postgres.run("CREATE TABLE secrets (id int PRIMARY KEY)", "shop")
+        source = self.jdbc("shop") | {"connector.class": "JdbcSource", "mode": "bulk", "table.exclude.list": "secrets"}
+        done = self.check(source | EDITION)
+        self.assertEqual(done.code, 1)
+        self.assertIn("as in public.secrets", done.err)
+
+    def test_keyless_upserts_from_several_partitions_get_a_warning(self):
+        for partitions in (1, 2):
+            topic = f"keyless{partitions}"
+            self.tool("topic", "create", topic, "--partitions", partitions)
+            self.produce(topic, '{"id":1}')
+            sink = self.sqlite_sink(topic, topic) | {"auto.create": "true", "insert.mode": "upsert",
+                                                     "pk.mode": "record_value", "pk.fields": "id"}
+            self.assertEqual("records without a key" in self.check(sink).err, partitions > 1)
+        self.create("keyless", sink)
+        self.wait_for_status("keyless", "records without a key")
+
+    def test_a_strict_check_fails_if_it_cannot_read_the_topic(self):
+        sink = self.file_sink("missing", "missing")
+        self.assertEqual((self.check(sink).code, self.check(sink, "--strict").code), (0, 1))
+
+    def test_a_time_in_another_unit_gets_a_warning_whose_advice_works(self):
+        self.produce("hours", '{"hour":1767225600000}')
+        sink = self.postgres_sink("hours", "hours") | {"auto.create": "true", "timestamp.fields.list": "hour"}
+        self.assertIn("becomes a time in 1970", self.check(sink).err)
+        done = self.check(sink | {"timestamp.precision.mode": "milliseconds"})
+        self.assertIn("2026-01-01", done.out)
+        self.assertNotIn("becomes a time", done.err)
+
+    def test_a_created_float_column_takes_a_double_with_17_digits(self):
+        self.produce("floats", '{"x":1.5}', '{"x":-1.8125729002121273}', '{"x":0.10000000000000001}')
+        self.create("floats", self.postgres_sink("floats", "floats") | {"auto.create": "true"})
+        self.until("all arrive", lambda: [float(row["x"]) for row in self.postgres_rows("floats")]
+                   == [1.5, -1.8125729002121273, 0.1])
+
+    def test_no_transform_computes_on_an_unavailable_value(self):
+        self.produce("large", '{"id":1,"body":"__debezium_unavailable_value"}')
+        sink = self.file_sink("large", "large")
+        for change in (transform("Sql", query="SELECT id, length(body) AS size FROM record"),
+                       transform("ValueToKey", fields="body")):
+            self.assertIn("REPLICA IDENTITY FULL", self.check(sink | change).err)
+        passed = self.check(sink | transform("Sql", query="SELECT id + 1 AS id, body FROM record"))
+        self.assertEqual(passed.json["value"], {"id": 2, "body": "__debezium_unavailable_value"})
+
+    def test_the_sql_transform_routes_by_content(self):
+        (self.folder / "log.json").write_text('{"level":"error","seen":"2026-01-01T00:00:00Z"}\n')
+        query = "SELECT *, _topic || '-' || level AS _topic, seen::TIMESTAMPTZ AS _timestamp FROM record"
+        self.tool("topic", "create", "log-error")
+        self.create("routed", {"connector.class": "FileStreamSource", "file": self.folder / "log.json", "format": "json",
+                               "topic": "log"} | PLAIN_JSON | transform("Sql", query=query))
+        self.assertEqual(self.tool("consume", "log-error", "-c", 1, "-f", "%T %s"),
+                         '1767225600000 {"level":"error","seen":"2026-01-01T00:00:00Z"}')
+
+
+if __name__ == "__main__":
+    unittest.main()
