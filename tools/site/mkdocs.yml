@@ -47,6 +47,7 @@ nav:
   - Build:
       - Connect:
           - guide/connect/index.md
+          - guide/connect/editions.md
           - guide/connect/runtime.md
           - guide/connect/exactly-once.md
           - guide/connect/transforms.md
