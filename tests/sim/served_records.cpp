@@ -57,6 +57,7 @@ rt::task<result<void>> check_time_search(storage::log& log, std::int64_t timesta
 rt::task<result<key_table>> read_served_table(storage::log& log) {
   key_table out;
   const offset end = log.last_stable_offset();
+  const std::uint64_t size_bytes = log.size_bytes();
   for (offset at = log.log_start(); at < end;) {
     MOLDAU_CO_TRY_ASSIGN(const auto part, co_await broker::read_log(log, {.from = at, .upper_bound = end}));
     if (part.empty()) break;
@@ -78,6 +79,8 @@ rt::task<result<key_table>> read_served_table(storage::log& log) {
     // Compaction may remove the batch before the search.
     if (!log.options().cleanup_compact) MOLDAU_CO_TRY(co_await check_time_search(log, timestamp_ms, at - 1));
   }
+  // A reader that overlaps a compaction may get a key's old value, and then miss its expired tombstone.
+  if (log.options().cleanup_compact && log.size_bytes() < size_bytes) co_return co_await read_served_table(log);
   co_return out;
 }
 
