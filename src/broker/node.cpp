@@ -188,6 +188,7 @@ rt::task<result<void>> node::prepare_directories() {
   }
   space_ = std::make_unique<directory_space>(*this, life_);
   co_await disks().start();
+  health_->attach_devices();
   // After the disk monitor, which frees the spare space on a full disk.
   MOLDAU_CO_TRY_ASSIGN(replay_failures_, co_await replay_journals(main_world(), directories_->usable,
                                                                   static_config().metadata_log_dir()));
@@ -301,6 +302,7 @@ rt::task<result<void>> node::load_logs() {
       for (const auto& group : logs_->core(core).sync) {
         group->measure(&there.metrics().sync_seconds());
         group->measure_journal(there.metrics().journal());
+        group->limit().count_overload_in(there.produces().overloaded_disks());
       }
       co_return;
     });

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <atomic>
 #include <chrono>
 #include <memory>
 
@@ -30,6 +31,9 @@ class waiting_produces {
   void count_blocked(int change) { blocked_ += change; }
   [[nodiscard]] bool has_blocked() const { return blocked_ > 0; }
 
+  /// How many of this core's log directories are at their limit of unsynced bytes, or just were. Any core may read it.
+  [[nodiscard]] std::atomic<int>& overloaded_disks() { return overloaded_disks_; }
+
  private:
   void arm() {
     if (timer_ != nullptr) return;
@@ -46,6 +50,7 @@ class waiting_produces {
   rt::callback_list releases_;
   std::unique_ptr<rt::timer> timer_;
   int blocked_ = 0;
+  std::atomic<int> overloaded_disks_ = 0;
 };
 
 }  // namespace moldau::broker

@@ -9,13 +9,13 @@
 
 namespace moldau::rt {
 
-/// Keeps the disk errors of one open file, real or simulated. Thread safe.
+/// Keeps the write errors of one open file, real or simulated. Thread safe.
 ///
-/// Linux may report an error to only one call, and some callers can't act on it, such as a socket that sends the file.
-/// So after a failed read or writeback, every read, write and sync fails. After a failed sync, every sync does.
+/// Linux may report a lost write to only one call. So after a failed writeback, every read, write and sync fails. After
+/// a failed sync, every sync does. A failed read loses nothing, and isn't kept.
 class failure_latch {
  public:
-  /// Whether a read or writeback has failed. Never blocks.
+  /// Whether a writeback has failed. Never blocks.
   [[nodiscard]] bool has_failed() const { return has_failed_.load(std::memory_order_acquire); }
   /// Call it before each read and write. Errors: `io_error`.
   [[nodiscard]] result<void> check() const {
@@ -23,19 +23,14 @@ class failure_latch {
     return {};
   }
 
-  /// Keeps the first error, and returns it as an `io_error`. Never waits for the disk.
-  std::unexpected<error> keep(error why) {
-    const std::lock_guard lock(failure_mutex_);
-    if (!failure_) failure_ = error{errc::io_error, std::move(why.message)};
-    has_failed_.store(true, std::memory_order_release);
-    return std::unexpected<error>(*failure_);
-  }
-
   /// `call` starts a writeback and returns a `result<void>`. It doesn't wait for a running sync.
   template <typename Call>
   void run_writeback(Call call) {
     const std::lock_guard lock(writeback_mutex_);
-    if (auto started = call(); !started) keep(std::move(started).error());
+    auto started = call();
+    if (started || failure_) return;
+    failure_ = error{errc::io_error, std::move(started).error().message};
+    has_failed_.store(true, std::memory_order_release);
   }
 
   /// Syncs take turns, because only one of two concurrent ones would see an error.
@@ -54,7 +49,6 @@ class failure_latch {
   std::mutex sync_mutex_;
   result<void> synced_;
   std::mutex writeback_mutex_;
-  std::mutex failure_mutex_;
   /// Constant once `has_failed_` is set.
   std::optional<error> failure_;
   std::atomic<bool> has_failed_ = false;

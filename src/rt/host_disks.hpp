@@ -66,6 +66,9 @@ class host_disks {
   [[nodiscard]] virtual worker_group& add_worker_group() = 0;
   /// Of all threads of the host. Never waits for a disk.
   [[nodiscard]] virtual std::vector<pending_file_call> pending_file_calls() = 0;
+  /// A number that changes whenever the device of that `file_system_info::id` completes a write, of any program.
+  /// Nothing if the system doesn't tell. Never waits for a disk.
+  [[nodiscard]] virtual std::optional<std::uint64_t> count_device_writes(const std::string& file_system_id) = 0;
   /// Blocks.
   [[nodiscard]] virtual file_system_info file_system_of(const std::string& path) = 0;
   /// Nothing if the file system has no fixed number of inodes, or can't be read. Blocks.

@@ -215,6 +215,10 @@ void core_world::run_on_reserved_worker(rt::work what, rt::work then) {
   reserved_.run(std::move(what), *this, std::move(then));
 }
 
+std::optional<std::uint64_t> core_world::count_device_writes(const std::string& file_system_id) {
+  return read_device_writes(file_system_id);
+}
+
 rt::file_system_info core_world::file_system_of(const std::string& path) {
   const file_call_tracker::call tracked(disks_.tracker().get(), "stat", path);
   return read_file_system_info(path);

@@ -65,6 +65,7 @@ class core_world final : public rt::world, public rt::reserved_workers, public r
   void run_on_reserved_worker(rt::work what, rt::work then) override;
   rt::worker_group& add_worker_group() override { return disks_.add_worker_group(); }
   std::vector<rt::pending_file_call> pending_file_calls() override { return disks_.tracker()->pending(); }
+  std::optional<std::uint64_t> count_device_writes(const std::string& file_system_id) override;
   rt::file_system_info file_system_of(const std::string& path) override;
   std::optional<rt::inode_count> inodes_of(const std::string& path) override;
 

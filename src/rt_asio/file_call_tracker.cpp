@@ -4,13 +4,11 @@
 #include <functional>
 #include <string>
 #include <thread>
-#include <utility>
 
 namespace moldau::rt_asio {
 
-file_call_tracker::call::call(file_call_tracker* tracker, std::string_view operation, std::string_view path,
-                              std::function<std::uint64_t()> progress)
-    : operation_(operation), path_(path), progress_(std::move(progress)) {
+file_call_tracker::call::call(file_call_tracker* tracker, std::string_view operation, std::string_view path)
+    : operation_(operation), path_(path) {
   if (tracker == nullptr) return;
   const std::size_t index = std::hash<std::thread::id>{}(std::this_thread::get_id()) % stripe_count;
   stripe_ = &tracker->stripes_[index];
@@ -33,11 +31,7 @@ std::vector<rt::pending_file_call> file_call_tracker::pending() {
   std::vector<rt::pending_file_call> out;
   for (stripe& one : stripes_) {
     const std::lock_guard lock(one.mutex);
-    for (call* listed : one.calls) {
-      const std::uint64_t progress = listed->progress_ ? listed->progress_() : 0;
-      if (std::exchange(listed->last_progress_, progress) != progress) {
-        listed->id_ = ++one.started * stripe_count + listed->id_ % stripe_count;
-      }
+    for (const call* listed : one.calls) {
       out.push_back({.id = listed->id_, .operation = listed->operation_, .path = std::string(listed->path_)});
     }
   }

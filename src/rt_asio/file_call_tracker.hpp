@@ -3,7 +3,6 @@
 #include <array>
 #include <cstddef>
 #include <cstdint>
-#include <functional>
 #include <mutex>
 #include <string_view>
 #include <vector>
@@ -20,10 +19,8 @@ class file_call_tracker {
   /// Lists a call for as long as it lives. `operation` is a static string, and `path` outlives the object.
   class call {
    public:
-    /// Does nothing without a tracker. A call that takes long on a healthy disk passes `progress`, which must not
-    /// block: whenever its value has changed, the call is listed as a new one.
-    call(file_call_tracker* tracker, std::string_view operation, std::string_view path,
-         std::function<std::uint64_t()> progress = {});
+    /// Does nothing without a tracker.
+    call(file_call_tracker* tracker, std::string_view operation, std::string_view path);
     call(const call&) = delete;
     call& operator=(const call&) = delete;
     ~call();
@@ -34,8 +31,6 @@ class file_call_tracker {
     std::uint64_t id_ = 0;
     std::string_view operation_;
     std::string_view path_;
-    std::function<std::uint64_t()> progress_;
-    std::uint64_t last_progress_ = 0;
   };
 
   [[nodiscard]] std::vector<rt::pending_file_call> pending();

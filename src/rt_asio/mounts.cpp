@@ -5,6 +5,7 @@
 #include <sys/statvfs.h>
 
 #include <algorithm>
+#include <array>
 #include <filesystem>
 #include <fstream>
 #include <ranges>
@@ -97,6 +98,14 @@ rt::file_system_info read_file_system_info(const std::string& path) {
       classify_mount(*mount, mount->type.starts_with("ext") ? read_journal_task(mount->device) : std::string());
   out.quota = describe_quotas(read_quotas(path));
   return out;
+}
+
+std::optional<std::uint64_t> read_device_writes(const std::string& device) {
+  std::ifstream in("/sys/dev/block/" + device + "/stat");
+  // Four numbers about reads come first.
+  std::array<std::uint64_t, 5> fields{};
+  for (std::uint64_t& field : fields) in >> field;
+  return in ? std::optional(fields.back()) : std::nullopt;
 }
 
 std::optional<rt::inode_count> read_inode_count(const std::string& path) {

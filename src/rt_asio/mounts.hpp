@@ -1,5 +1,6 @@
 #pragma once
 
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -28,5 +29,7 @@ struct mount_entry {
 /// As `rt::host_disks::file_system_of` and `inodes_of`.
 [[nodiscard]] rt::file_system_info read_file_system_info(const std::string& path);
 [[nodiscard]] std::optional<rt::inode_count> read_inode_count(const std::string& path);
+/// The write requests that the block device "major:minor" has completed. Nothing if there is no such device.
+[[nodiscard]] std::optional<std::uint64_t> read_device_writes(const std::string& device);
 
 }  // namespace moldau::rt_asio

@@ -7,6 +7,7 @@
 #include <sys/syscall.h>
 #include <sys/uio.h>
 #include <sys/vfs.h>
+#include <sys/xattr.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -79,7 +80,7 @@ result<std::size_t> posix_file::read_at(std::uint64_t position, mutable_bytes in
     const auto got = retry_interrupted([&] {
       return ::pread(fd_.get(), into.data() + done, into.size() - done, static_cast<off_t>(position + done));
     });
-    if (got < 0) return failures_.keep(file_error("read", path_, errno).error());
+    if (got < 0) return fail(errc::io_error, file_error("read", path_, errno).error().message);
     if (got == 0) break;
     done += static_cast<std::size_t>(got);
   }
@@ -124,12 +125,24 @@ result<void> posix_file::write_at(std::uint64_t position, std::span<const bytes_
   }
 }
 
-result<void> posix_file::sync_by(int (*call)(int), std::function<std::uint64_t()> progress) {
+result<void> posix_file::sync_by(int (*call)(int)) {
   return failures_.run_sync([&]() -> result<void> {
-    const file_call_tracker::call tracked(tracker_.get(), "sync", path_, std::move(progress));
+    const file_call_tracker::call tracked(tracker_.get(), "sync", path_);
     if (retry_interrupted([&] { return call(fd_.get()); }) != 0) return file_error("sync", path_, errno);
-    return {};
+    return check_ext4_journal();
   });
+}
+
+result<void> posix_file::check_ext4_journal() {
+  if (!is_on_ext4_) {
+    struct statfs about{};
+    is_on_ext4_ = ::fstatfs(fd_.get(), &about) == 0 && about.f_type == EXT4_SUPER_MAGIC;
+  }
+  // If the commit that held the file's size has already failed, the sync succeeds. Removing an attribute that doesn't
+  // exist changes nothing, but has to join the journal, and so fails once that is aborted.
+  if (!*is_on_ext4_ || ::fremovexattr(fd_.get(), "user.moldau.absent") == 0 || (errno != EROFS && errno != EIO))
+    return {};
+  return fail(errc::io_error, "cannot sync " + path_ + ": its file system has aborted its journal, or is read-only");
 }
 
 bool posix_file::is_refusal(int number) {
@@ -158,7 +171,7 @@ result<void> posix_file::reserve(std::uint64_t position, std::uint64_t size) {
   const int failed = retry_interrupted([&] {
     return ::fallocate(fd_.get(), FALLOC_FL_KEEP_SIZE, static_cast<off_t>(position), static_cast<off_t>(size));
   });
-  if (failed != 0 && errno != EOPNOTSUPP && errno != ENOSYS) return file_error("reserve space for", path_, errno);
+  if (failed != 0 && !is_refusal(errno)) return file_error("reserve space for", path_, errno);
   return {};
 }
 
@@ -218,11 +231,7 @@ result<std::size_t> posix_file::read_resident(std::uint64_t position, mutable_by
     const auto got =
         retry_interrupted([&] { return ::preadv2(fd_.get(), &vector, 1, static_cast<off_t>(position), RWF_NOWAIT); });
     if (got >= 0) return static_cast<std::size_t>(got);
-    if (errno == EAGAIN) return fail(errc::would_block);
-    if (!is_refusal(errno)) {
-      failures_.keep(file_error("read", path_, errno).error());
-      return fail(errc::would_block);
-    }
+    if (!is_refusal(errno)) return fail(errc::would_block);
     how = learn_nowait();
   }
   if (how == nowait::in_memory) return read_at(position, into);
@@ -243,7 +252,7 @@ void posix_file::make_resident(std::uint64_t position, std::uint64_t size) {
     const file_call_tracker::call tracked(tracker_.get(), "read", path_);
     ::posix_fadvise(fd_.get(), static_cast<off_t>(position), static_cast<off_t>(size), POSIX_FADV_WILLNEED);
   }
-  // The advice only starts the reading; waiting for it means reading. The next call reports any error.
+  // The advice only starts the reading; waiting for it means reading. After an error the range isn't resident.
   std::vector<std::byte> scratch(std::min<std::uint64_t>(size, 256 * 1024));
   for (std::uint64_t done = 0; done < size;) {
     const auto want = std::min<std::uint64_t>(scratch.size(), size - done);

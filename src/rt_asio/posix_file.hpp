@@ -1,8 +1,8 @@
 #pragma once
 
 #include <atomic>
-#include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 
 #include "rt/cache_hints.hpp"
@@ -57,7 +57,9 @@ class posix_file final : public rt::file,
   [[nodiscard]] nowait learn_nowait();
   /// Whether `sync_file_system` makes everything durable here, and reports every error.
   [[nodiscard]] bool is_file_system_sync_reliable();
-  [[nodiscard]] result<void> sync_by(int (*call)(int), std::function<std::uint64_t()> progress = {});
+  [[nodiscard]] result<void> sync_by(int (*call)(int));
+  /// Call it after a successful sync.
+  [[nodiscard]] result<void> check_ext4_journal();
   /// Whether the error number means that the system lacks or forbids a call, as a seccomp filter may.
   [[nodiscard]] static bool is_refusal(int number);
   /// Goes back to the page cache, for a disk that refuses direct writes. False if the file wasn't direct.
@@ -67,6 +69,8 @@ class posix_file final : public rt::file,
   std::string path_;
   std::shared_ptr<file_call_tracker> tracker_;
   std::atomic<nowait> nowait_{nowait::supported};
+  /// Unknown until the first sync. Syncs take turns, so it needs no lock.
+  std::optional<bool> is_on_ext4_;
   rt::failure_latch failures_;
 };
 

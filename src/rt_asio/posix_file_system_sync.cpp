@@ -7,7 +7,6 @@
 #include <sys/vfs.h>
 #include <unistd.h>
 
-#include <array>
 #include <cerrno>
 #include <cstdint>
 #include <fstream>
@@ -17,6 +16,7 @@
 #include <utility>
 
 #include "rt_asio/file_call_tracker.hpp"
+#include "rt_asio/mounts.hpp"
 #include "rt_asio/posix_file.hpp"
 
 namespace moldau::rt_asio {
@@ -42,18 +42,11 @@ bool is_syncfs_allowed() {
   return ::syncfs(-1) != 0 && errno == EBADF;
 }
 
-/// The reads and writes that the file's device has completed, or 0 if the system doesn't tell.
-std::uint64_t count_completed_requests(dev_t device) {
-  std::ifstream in("/sys/dev/block/" + std::to_string(major(device)) + ":" + std::to_string(minor(device)) + "/stat");
-  std::array<std::uint64_t, 5> fields{};
-  for (std::uint64_t& field : fields) in >> field;
-  return in ? fields.front() + fields.back() : 0;
-}
-
-/// 0 if it is unknown.
-dev_t find_device(int fd) {
+bool does_device_count_writes(int fd) {
   struct stat about{};
-  return ::fstat(fd, &about) == 0 ? about.st_dev : 0;
+  if (::fstat(fd, &about) != 0) return false;
+  return read_device_writes(std::to_string(major(about.st_dev)) + ":" + std::to_string(minor(about.st_dev)))
+      .has_value();
 }
 
 std::uint64_t unwritten_bytes() {
@@ -80,8 +73,7 @@ bool posix_file::is_file_system_sync_reliable() {
   const bool is_known =
       ::fstatfs(fd_.get(), &about) == 0 && (about.f_type == EXT4_SUPER_MAGIC || about.f_type == XFS_SUPER_MAGIC);
   // Without the device's count, a long call would pass for a hung disk.
-  return is_known && is_syncfs_allowed() && does_syncfs_report_errors() &&
-         count_completed_requests(find_device(fd_.get())) > 0;
+  return is_known && is_syncfs_allowed() && does_syncfs_report_errors() && does_device_count_writes(fd_.get());
 }
 
 bool posix_file::shares_file_system(const std::string& path) {
@@ -92,7 +84,7 @@ bool posix_file::shares_file_system(const std::string& path) {
 }
 
 result<void> posix_file::sync_file_system() {
-  MOLDAU_TRY(sync_by(::syncfs, [device = find_device(fd_.get())] { return count_completed_requests(device); }));
+  MOLDAU_TRY(sync_by(::syncfs));
   // On ext4 without a journal, syncfs writes the last metadata after it has flushed the disk's cache.
   return sync();
 }

@@ -32,6 +32,8 @@ constexpr std::uint64_t turn_bytes_max = 512ULL << 10U;
 constexpr std::uint64_t call_bytes_min = 32ULL << 10U;
 /// So few last bytes of an answer don't wait for a turn of their own, and their reader isn't woken for them alone.
 constexpr std::uint64_t few_bytes = 4096;
+/// Without sendfile, the part of a piece that the socket doesn't take is read again.
+constexpr std::uint64_t copied_piece_bytes = 64ULL << 10U;
 /// Below IOV_MAX; more than a response has pieces, as a rule.
 constexpr std::size_t max_vectors = 128;
 
@@ -271,11 +273,22 @@ socket_state::step socket_state::send_file() {
   }
   if (errno == EINTR) return step::progress;
   if (errno == EAGAIN) return step::blocked;
-  if (errno == EIO) {
-    write_error_ = source->failures().keep(file_error("read", source->path(), EIO).error()).error();
-  } else {
-    write_error_ = system_error("write to", errno).error();
+  return copy_file(*source, range.position + chunk_done_, wanted);
+}
+
+socket_state::step socket_state::copy_file(rt::file& source, std::uint64_t position, std::uint64_t size) {
+  std::vector<std::byte> piece(std::min(size, copied_piece_bytes));
+  const auto got = source.read_at(position, piece);
+  if (!got || *got == 0) {
+    write_error_ = got ? error{errc::io_error, "cannot send a range of a file: the file ends before"} : got.error();
+    home_.log().warn("the connection to {} is closed: {}", to_endpoint(remote_).to_string(), write_error_.message);
+    return step::failed;
   }
+  const auto sent = ::send(fd_, piece.data(), *got, MSG_NOSIGNAL | MSG_DONTWAIT);
+  if (sent >= 0) return sent_some(static_cast<std::size_t>(sent), *got);
+  if (errno == EINTR) return step::progress;
+  if (errno == EAGAIN) return step::blocked;
+  write_error_ = system_error("write to", errno).error();
   return step::failed;
 }
 

@@ -73,6 +73,9 @@ class socket_state final : public boost::intrusive_ref_counter<socket_state, boo
   void pump_when_writable();
   [[nodiscard]] step send_memory();
   [[nodiscard]] step send_file();
+  /// Sends the start of a resident range through a buffer, after sendfile has failed. The call may be forbidden, and
+  /// its other errors don't tell whether the file or the socket is at fault.
+  [[nodiscard]] step copy_file(rt::file& source, std::uint64_t position, std::uint64_t size);
   /// Brings the range into the page cache on a worker, and then resumes the blocked write.
   void load_file(rt::file_range range);
   /// `bytes` of the `wanted` ones are gone.

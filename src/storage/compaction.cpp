@@ -274,7 +274,7 @@ result<std::shared_ptr<rt::file>> open_log(rt::file_system& files, const segment
 /// stop there would drop all that follows. A damaged key could remove another key's value, and a rewritten batch would
 /// get a valid checksum, so each batch is checked.
 result<std::optional<wire::batch_view>> next_of(batch_walk& walk, const segment& of) {
-  MOLDAU_TRY_ASSIGN(const auto batch, walk.next());
+  MOLDAU_TRY_ASSIGN(const auto batch, unreadable_as_damage(walk.next()));
   if (batch && !batch->is_crc_ok()) {
     return fail(errc::corrupt_message, fmt::format("the batch at position {} of {} has a wrong checksum",
                                                    walk.position(), of.path(names::log)));
@@ -383,7 +383,7 @@ cleaner_job<result<void>> map_expired_tombstones(rt::file_system& files, const c
     batch_walk headers(*file, 0, one->written);
     while (true) {
       MOLDAU_CO_TRY(plan.go_on());
-      MOLDAU_CO_TRY_ASSIGN(const auto header, headers.next_header());
+      MOLDAU_CO_TRY_ASSIGN(const auto header, unreadable_as_damage(headers.next_header()));
       if (!header) break;
       co_yield wire::batch_layout::header_size;
       if (header->is_control()) {

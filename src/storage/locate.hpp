@@ -65,4 +65,11 @@ struct located_time {
 /// which it repeats. The log says once a minute that descriptors have run out.
 [[nodiscard]] error read_failure(rt::world& world, const error& why);
 
+/// For the reads of a job that also writes: its `io_error` fails the directory, which an unreadable segment must not.
+template <typename T>
+[[nodiscard]] result<T> unreadable_as_damage(result<T> read) {
+  if (!read && read.error().code == errc::io_error) read.error().code = errc::corrupt_message;
+  return read;
+}
+
 }  // namespace moldau::storage

@@ -26,6 +26,7 @@ log::log(log_context context, loaded_log&& loaded)
       sync_(*context.sync),
       storage_(*context.storage),
       scheduler_(context.scheduler),
+      unreadable_(context.unreadable),
       context_checkpoint_(std::move(context.checkpoint)),
       segments_(world_, directory_, options_),
       tail_(*context.tail),

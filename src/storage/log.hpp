@@ -44,6 +44,7 @@ namespace moldau::storage {
 class bulk_sync;
 class disk_scheduler;
 class segment;
+class unreadable_logs;
 enum class index_sync : std::uint8_t;
 struct loaded_log;
 struct locate_request;
@@ -58,6 +59,8 @@ struct log_context {
   const storage_options* storage = nullptr;
   /// The directory's. Null: reads and compaction never wait, for a log that few read.
   disk_scheduler* scheduler = nullptr;
+  /// The directory's. Null: every failed read fails the directory, as one of the metadata must.
+  unreadable_logs* unreadable = nullptr;
   /// Writes the recovery point checkpoints, which a truncation does before and after it cuts the files; may be
   /// empty where nobody keeps them.
   std::function<rt::task<result<void>>()> checkpoint = {};
@@ -251,6 +254,14 @@ class log final {
   [[nodiscard]] result<append_info> append_as_follower(
       shared_bytes batches, leader_epoch newest = leader_epoch(std::numeric_limits<std::int32_t>::max()));
 
+  /// Whether an append of that size has to await its turn at `limit` first. Producers and followers do; coordinators
+  /// write little, and don't.
+  [[nodiscard]] bool must_wait_for_disk(std::size_t bytes) const {
+    return sync_.limit().must_wait(writer_.unsynced_bytes() + bytes);
+  }
+  /// Shared with the other logs of this core and directory. It outlives the log.
+  [[nodiscard]] unsynced_limit& limit() const { return sync_.limit(); }
+
   /// `co_await log.await_written(end)`: until everything below `end` is in the file (acks=1 may be answered), or the
   /// directory has failed (`kafka_storage_error`).
   [[nodiscard]] offset_gate::awaiter await_written(offset end) { return writer_.await_written(end); }
@@ -260,7 +271,8 @@ class log final {
   /// Reads what can be had without waiting for the disk. Errors: as `read`, and `would_block`: call `read`.
   [[nodiscard]] result<read_result> try_read(const read_options& options);
   /// Reads, on a worker if need be. Nothing at the log end or at the upper bound.
-  /// Errors: `offset_out_of_range` (below the start, above the end), `kafka_storage_error`.
+  /// Errors: `offset_out_of_range` (below the start, above the end), `corrupt_message` (also for a range that the disk
+  /// can't read), `kafka_storage_error`.
   [[nodiscard]] rt::task<result<read_result>> read(read_options options);
 
   /// The first record whose timestamp is not below, or nothing.
@@ -313,10 +325,13 @@ class log final {
   [[nodiscard]] offset intended_start() const { return missing_from_.value_or(log_start_); }
   /// Notes damage in the segment that holds `near`, or in a later one; logs it and tells the listener.
   void report_damage(offset near, std::string_view why);
-  /// Call with the outcome of reading the log's files. An `io_error` fails the directory.
+  /// A read of the segment that holds `near`, or of a later one, has failed. That is damage, unless it fails the
+  /// directory (`unreadable_logs`).
+  void report_unreadable(offset near, const error& why);
+  /// Call with the outcome of reading the log's files at or after `near`.
   template <typename T>
-  void report_read(const result<T>& outcome) {
-    if (!outcome && outcome.error().code == errc::io_error) sync_.fail(outcome.error());
+  void report_read(const result<T>& outcome, offset near) {
+    if (!outcome && outcome.error().code == errc::io_error) report_unreadable(near, outcome.error());
   }
   /// Call when a reader is given a file range, whose checksums nobody has checked here. A reader that meets a bad one
   /// asks for the same offset again: then the range is verified in the background.
@@ -424,6 +439,7 @@ class log final {
   sync_group& sync_;
   const storage_options& storage_;
   disk_scheduler* scheduler_;
+  unreadable_logs* unreadable_;
   std::function<rt::task<result<void>>()> context_checkpoint_;
   std::string directory_;
   topic_partition partition_;

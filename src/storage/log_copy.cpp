@@ -8,6 +8,7 @@
 #include <string_view>
 
 #include "storage/file_names.hpp"
+#include "storage/locate.hpp"
 
 namespace moldau::storage {
 namespace {
@@ -55,7 +56,7 @@ result<std::uint64_t> log_copy::copy_file(rt::file_system& files, const std::str
   for (std::uint64_t at = from; at < to; at += buffer.size()) {
     buffer.resize(std::min(to - at, copy_buffer_bytes));
     has_source_failed_ = true;
-    MOLDAU_TRY_ASSIGN(const std::size_t got, source->read_at(at, buffer));
+    MOLDAU_TRY_ASSIGN(const std::size_t got, unreadable_as_damage(source->read_at(at, buffer)));
     if (got < buffer.size()) return fail(errc::not_found, fmt::format("{} is shorter than {} bytes", path, to));
     has_source_failed_ = false;
     MOLDAU_TRY(target->write_at(at, bytes_view(buffer)));

@@ -9,6 +9,7 @@
 #include "storage/batch_walk.hpp"
 #include "storage/log.hpp"
 #include "storage/segment.hpp"
+#include "storage/unreadable_logs.hpp"
 
 namespace moldau::storage {
 namespace {
@@ -38,6 +39,22 @@ void log::report_damage(offset near, std::string_view why) {
   if (listener_ != nullptr) listener_->on_damaged();
 }
 
+void log::report_unreadable(offset near, const error& why) {
+  if (unreadable_ == nullptr || sync_.failed()) return sync_.fail(why);
+  const std::size_t logs = unreadable_->add(directory_, world_.now());
+  if (logs > unreadable_logs::count_max) {
+    return sync_.fail(
+        {why.code, fmt::format("{}. Reads of {} partitions have failed on this disk", why.message, logs)});
+  }
+  if (logs > 0) {
+    world_.log().error(
+        "{}. Check the disk. Another replica repairs this one. If there is none, restore the file from a backup, or "
+        "move consumers past it with 'moldau group reset'",
+        why.message);
+  }
+  report_damage(near, why.message);
+}
+
 void log::verify_if_repeated(offset from, std::uint32_t max_bytes) {
   if (std::ranges::find(recent_reads_, from) == recent_reads_.end()) {
     std::shift_right(recent_reads_.begin(), recent_reads_.end(), 1);
@@ -60,7 +77,7 @@ rt::task<void> log::verify(offset from, std::uint32_t max_bytes) {
   } else if (!found->chunks.empty()) {
     checked = co_await world_.offload([&] { return verify_range(std::get<rt::file_range>(found->chunks.front())); });
   }
-  report_read(checked);
+  report_read(checked, from);
   if (!checked && checked.error().code == errc::corrupt_message) report_damage(from, checked.error().message);
 }
 

@@ -84,14 +84,16 @@ rt::task<result<std::optional<timestamp_offset>>> log::offset_for_timestamp(std:
     ranges.push_back(std::move(range));
   }
   if (ranges.empty()) co_return std::nullopt;
+  offset searched = start;
   const auto found = co_await world_.offload([&]() -> result<found_record> {
     for (const search_range& range : ranges) {
+      searched = range.in->base;
       MOLDAU_TRY_ASSIGN(const found_record record, since_in(world_.files(), range, timestamp_ms, start));
       if (record) return record;
     }
     return std::nullopt;
   });
-  report_read(found);
+  report_read(found, searched);
   // A segment was deleted or compacted meanwhile, so its name may have led to no file, or to the compacted one.
   if (!std::ranges::all_of(ranges, [&](const auto& range) { return holds(segments_, range.in); })) {
     co_return co_await offset_for_timestamp(timestamp_ms);
@@ -133,7 +135,7 @@ rt::task<result<std::optional<timestamp_offset>>> log::offset_of_max_timestamp()
       return wire::first_of_max_timestamp(batch, codecs);
     });
   });
-  report_read(found);
+  report_read(found, latest->base);
   if (!holds(segments_, latest)) co_return co_await offset_of_max_timestamp();
   if (!found) co_return std::unexpected<error>(read_failure(world_, found.error()));
   if (!*found) co_return std::nullopt;

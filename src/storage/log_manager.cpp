@@ -88,6 +88,7 @@ log_context log_manager::context_of(core_storage& on, std::size_t directory) {
           .tail = &on.tail,
           .storage = &on.storage,
           .scheduler = &directories_[directory]->scheduler,
+          .unreadable = &directories_[directory]->unreadable,
           .checkpoint = [this, &on, directory]() -> rt::task<result<void>> {
             return on.world.task_on(world_.core(),
                                     [this, directory] { return write_checkpoints_in(*directories_[directory]); });
@@ -107,6 +108,7 @@ rt::task<void> log_manager::make_cores() {
         core->sync.push_back(std::make_unique<sync_group>(view, options_.storage, [this, &on, index](const error& why) {
           on.on_core(world_.core()).post([this, index, why] { fail_directory(index, why); });
         }));
+        core->sync.back()->limit().count_writers_in(directory->writers);
         // Without `log.flush.ack`, no acknowledgement waits for a sync.
         if (!options_.storage.write_while_syncing) core->sync.back()->report_syncs_to(directory->scheduler);
         if (const auto size = options_.storage.journal_bytes) core->sync.back()->use_journal(directory->path, size);

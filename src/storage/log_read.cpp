@@ -1,9 +1,9 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <array>
 #include <optional>
 #include <utility>
+#include <vector>
 
 #include "storage/disk_scheduler.hpp"
 #include "storage/locate.hpp"
@@ -13,14 +13,20 @@
 namespace moldau::storage {
 namespace {
 
+constexpr std::uint64_t probe_piece_bytes = 256U << 10U;
+
 /// Finds the range, and brings it into the page cache. Blocks.
 result<std::optional<located_range>> locate_and_load(rt::file_system& files, const locate_request& request) {
   MOLDAU_TRY_ASSIGN(auto range, locate(files, request, access::blocking));
   if (!range || range->size == 0) return range;
   range->file->make_resident(range->position, range->size);
-  // A file keeps the error of that call for its next read.
-  std::array<std::byte, 1> first{};
-  MOLDAU_TRY(range->file->read_at(range->position, first));
+  if (range->file->is_resident(range->position, range->size)) return range;
+  // That call reports no error, and a socket that met it could only close its connection.
+  std::vector<std::byte> piece(std::min(range->size, probe_piece_bytes));
+  for (std::uint64_t done = 0; done < range->size; done += piece.size()) {
+    piece.resize(std::min(range->size - done, probe_piece_bytes));
+    MOLDAU_TRY(range->file->read_at(range->position + done, piece));
+  }
   return range;
 }
 
@@ -109,7 +115,7 @@ rt::task<result<read_result>> log::read(read_options asked) {
     const locate_request request = prepare(options, in);
     const rt::time_point begun = world_.now();
     auto found = co_await world_.offload([&] { return locate_and_load(world_.files(), request); });
-    report_read(found);
+    report_read(found, options.from);
     if (scheduler_ != nullptr && asked.is_background) scheduler_->note_job(begun, world_.now());
     // The segment was deleted or compacted meanwhile, so its name may have led to no file, or to the compacted one.
     if (!holds(segments_, in)) continue;
@@ -117,6 +123,7 @@ rt::task<result<read_result>> log::read(read_options asked) {
       MOLDAU_CO_TRY(usable());
       // Damage is the same error whether the file was in the page cache or not.
       if (found.error().code == errc::corrupt_message) co_return std::unexpected<error>(found.error());
+      if (found.error().code == errc::io_error) co_return fail(errc::corrupt_message, found.error().message);
       co_return std::unexpected<error>(read_failure(world_, found.error()));
     }
     read_result out;

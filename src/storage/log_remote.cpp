@@ -52,7 +52,7 @@ rt::task<result<std::optional<finished_segment>>> log::open_finished(offset from
     MOLDAU_TRY_ASSIGN(out.producers, producers_after(world_.files(), directory_, out));
     return {};
   });
-  report_read(opened);
+  report_read(opened, in->base);
   MOLDAU_CO_TRY(opened);
   co_return out;
 }

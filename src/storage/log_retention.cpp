@@ -101,14 +101,25 @@ rt::task<result<void>> log::load_times() {
   const segment_list unknown = segments_.find_without_times();
   std::vector<segment_times> found(unknown.size());
   if (unknown.empty()) co_return result<void>{};
+  std::vector<std::pair<offset, error>> unreadable;
   const auto done = co_await world_.offload([&]() -> result<void> {
     for (std::size_t i = 0; i < unknown.size(); ++i) {
-      MOLDAU_TRY_ASSIGN(found[i], read_segment_times(world_.files(), *unknown[i], world_.log()));
-      unknown[i]->close_files();
+      segment& one = *unknown[i];
+      auto times = read_segment_times(world_.files(), one, world_.log());
+      if (!times && times.error().code == errc::io_error) {
+        unreadable.emplace_back(one.base, times.error());
+        // Retention has to go on, and a search by time must not pass over the segment.
+        const std::int64_t newest_ms =
+            one.summarized_max_timestamp_ms >= 0 ? one.summarized_max_timestamp_ms : one.modified_ms;
+        times = segment_times{.largest = {.timestamp_ms = newest_ms, .offset = one.base}, .first_ms = std::nullopt};
+      }
+      MOLDAU_TRY_ASSIGN(found[i], std::move(times));
+      one.close_files();
     }
     return {};
   });
-  report_read(done);
+  for (const auto& [base, why] : unreadable) report_unreadable(base, why);
+  if (sync_.failed()) co_return fail(errc::kafka_storage_error, sync_.failure().message);
   if (!done) {
     const bool all_there = std::ranges::all_of(unknown, [&](const auto& one) { return holds(segments_, one); });
     // A segment that was deleted or compacted meanwhile is no error of the disk.

@@ -61,7 +61,9 @@ rt::task<result<void>> log::cut_files(offset end, segment_set::cut_at where) {
   const segment& last = *cut.last;
   if (cut.end > last.base) {
     const auto sound = co_await world_.offload([&] { return check_cut(world_.files(), cut); });
-    if (!sound && sound.error().code != errc::corrupt_message) {
+    report_read(sound, last.base);
+    if (!sound && sound.error().code != errc::corrupt_message &&
+        (sound.error().code != errc::io_error || sync_.failed())) {
       co_return std::unexpected<error>(fail_directory(sound.error()));
     }
     if (!sound) {

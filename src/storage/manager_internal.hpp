@@ -13,6 +13,7 @@
 #include "storage/log_copy.hpp"
 #include "storage/log_manager.hpp"
 #include "storage/meta_properties.hpp"
+#include "storage/unreadable_logs.hpp"
 
 namespace moldau::storage {
 
@@ -28,6 +29,8 @@ struct log_manager::directory_state {
 
   rt::worker_group& workers;
   disk_scheduler scheduler;
+  waiting_writers writers;
+  unreadable_logs unreadable;
   std::string path;
   /// The path with a trailing slash.
   std::string prefix;

@@ -134,11 +134,18 @@ rt::task<result<std::uint64_t>> log_manager::continue_move(topic_id_partition ke
   move->status.is_caught_up = false;
   const auto done = std::make_shared<log_copy::progress>();
   const rt::time_point begun = world_.now();
-  MOLDAU_CO_TRY(
+  const auto copied =
       co_await run_copy_job(move, source.directory, [this, move, segments, max_bytes, done]() -> result<void> {
         MOLDAU_TRY_ASSIGN(*done, move->copy.advance(world_.files(), segments, max_bytes));
         return {};
-      }));
+      });
+  if (!copied && copied.error().code == errc::corrupt_message) {
+    co_await world_.call_on(source.core, [&]() -> rt::task<void> {
+      if (log* one = find(source.core, key)) one->report_unreadable(one->log_start(), copied.error());
+      co_return;
+    });
+  }
+  MOLDAU_CO_TRY(copied);
   for (disk_scheduler* disk : disks) disk->note_job(begun, world_.now());
   move->status.size_bytes = done->size_bytes;
   move->status.is_caught_up = done->incomplete_from == no_offset;

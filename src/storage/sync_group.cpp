@@ -30,11 +30,27 @@ constexpr auto gathering_time_max = std::chrono::milliseconds(50);
 /// Smaller writes, such as commits of offsets, never wait for a round to grow.
 constexpr std::uint64_t growing_bytes_min = 8U << 10U;
 
+/// The disk's work that unsynced bytes may amount to. Acknowledgements on other topics wait behind it, unless they need
+/// no sync.
+constexpr auto synced_acks_backlog_time = std::chrono::seconds(1);
+constexpr auto unsynced_acks_backlog_time = std::chrono::seconds(2);
+
 bool should_round_grow(const disk_scheduler* disk, std::size_t logs, std::uint64_t bytes) {
   return disk != nullptr && disk->is_saturated() && bytes < logs * grown_bytes_per_log;
 }
 
 }  // namespace
+
+void sync_group::pending_bytes::take(pending_bytes& other) {
+  count += other.count;
+  since = std::min(since, other.since);
+  other = {};
+}
+
+sync_group::pending_bytes sync_group::member::take_queued() {
+  if (queued_bytes_ == 0) return {};
+  return {.count = std::exchange(queued_bytes_, 0), .since = queued_since_};
+}
 
 /// A round's writes: the next may begin once all its parts have told.
 struct sync_group::write_phase {
@@ -61,7 +77,10 @@ struct sync_group::part {
   /// Once, after the writes: by the notice that the worker posts, or at the latest when the job is back.
   void tell_written() {
     if (std::exchange(written_told, true)) return;
-    for (member* log : logs) log->end_write();
+    for (member* log : logs) {
+      log->written_.take(log->writing_);
+      log->end_write();
+    }
     phase->part_done();
   }
 };
@@ -70,6 +89,7 @@ sync_group::sync_group(rt::world& world, const storage_options& options, failure
     : world_(world),
       jobs_(std::max(1U, options.sync_jobs)),
       write_while_syncing_(options.write_while_syncing),
+      limit_(world, write_while_syncing_ ? unsynced_acks_backlog_time : synced_acks_backlog_time),
       on_failure_(std::move(on_failure)) {}
 
 sync_group::~sync_group() = default;
@@ -79,6 +99,7 @@ void sync_group::add(member& log) {
 }
 
 void sync_group::remove(member& log) {
+  MOLDAU_ASSERT(log.unsynced_bytes() == 0 || failure_);
   std::erase(members_, &log);
   std::erase(to_write_, &log);
   std::erase(to_sync_, &log);
@@ -92,6 +113,8 @@ void sync_group::mark_dirty(member& log, std::uint64_t bytes) {
   const round_state::queue queue = log.rounds_.queued_for();
   // A log that has waited for a round keeps its place. Otherwise each small append would make it wait for another one.
   const bool has_waited = queue == round_state::queue::journal && log.queued_bytes_ >= growing_bytes_min;
+  if (log.queued_bytes_ == 0) log.queued_since_ = world_.now();
+  limit_.update_log(log.unsynced_bytes(), log.unsynced_bytes() + bytes);
   log.queued_bytes_ += bytes;
   const bool may_grow =
       !has_waited && log.queued_bytes_ >= growing_bytes_min && should_round_grow(scheduler_, 1, log.queued_bytes_);
@@ -126,6 +149,16 @@ void sync_group::end_timing(rt::time_point begun) {
   const rt::time_point now = world_.now();
   if (scheduler_ != nullptr) scheduler_->end_sync(begun, now);
   if (sync_seconds_ != nullptr) sync_seconds_->observe(std::chrono::duration<double>(now - begun).count());
+}
+
+void sync_group::count_synced(const std::vector<member*>& logs) {
+  if (failure_) return;
+  pending_bytes synced;
+  for (member* log : logs) {
+    limit_.update_log(log->unsynced_bytes(), log->unsynced_bytes() - log->syncing_.count);
+    synced.take(log->syncing_);
+  }
+  if (synced.count > 0) limit_.end_round(synced.count, synced.since);
 }
 
 void sync_group::schedule() {
@@ -181,14 +214,19 @@ rt::task<void> sync_group::write_round(bool and_sync) {
     ++stats_.sync_rounds;
   }
   ++stats_.write_rounds;
+  // A running sync also waits for the writebacks that start after it.
+  const bool defers_writeback = !and_sync && limit_.needs_measurement();
   for (member* log : logs) {
     if (log->rounds_.move_to(round_state::queue::none) == round_state::queue::journal) std::erase(to_journal_, log);
     count_missed_sync(*log);
-    log->queued_bytes_ = 0;
+    MOLDAU_ASSERT(log->writing_.count == 0);
+    log->writing_ = log->take_queued();
     log->rounds_.begin_write_round();
-    log->begin_write();
+    log->begin_write(defers_writeback);
     if (and_sync) {
       log->rounds_.begin_sync();
+      log->syncing_.take(log->written_);
+      log->syncing_.take(log->writing_);
       log->begin_sync(true);
     }
   }
@@ -210,6 +248,7 @@ rt::task<void> sync_group::sync_round() {
   ++stats_.sync_rounds;
   for (member* log : logs) {
     log->rounds_.begin_sync();
+    log->syncing_.take(log->written_);
     log->begin_sync(false);
   }
   co_await run_parts(std::move(logs), false, true);
@@ -230,6 +269,7 @@ rt::task<void> sync_group::run_parts(std::vector<member*> logs, bool write, bool
 
   co_await run_jobs(parts, write, sync);
   if (sync) end_timing(begun);
+  if (sync) count_synced(logs);
   for (const auto& mine : parts) {
     if (write && !failure_) mine->tell_written();
     if (!sync) continue;
@@ -280,6 +320,7 @@ void sync_group::fail(const error& why) {
   world_.log().error("{}", why.message);
   for (member* log : std::vector<member*>(members_)) log->on_failed(why);
   if (on_failure_) on_failure_(why);
+  limit_.lift();
   progress_.notify_all();
 }
 

@@ -16,6 +16,7 @@
 #include "rt/world.hpp"
 #include "storage/journal/format.hpp"
 #include "storage/log_options.hpp"
+#include "storage/unsynced_limit.hpp"
 #include "storage/writer/round_state.hpp"
 
 namespace moldau::storage {
@@ -42,19 +43,30 @@ struct journal_metrics {
 /// (`end_sync`: acks=all). What gathers meanwhile goes in the next round. A write waits for a sync under way unless
 /// much has gathered, or `write_while_syncing` is set.
 ///
+/// The group counts the bytes that aren't durable yet. Producers and followers ask its `limit` before they append.
+///
 /// With a journal, logs that have little to write take rounds of their own: one job writes their segments to the page
 /// cache, and the same bytes durably to the journal. Their segments are synced later (docs/internals/journal.md).
 ///
 /// A write or sync that fails is never retried: the group is failed for good, every member hears `on_failed`, the
 /// owner's callback is called once, and nothing is written any more. Lives on one core; outlives its members.
 class sync_group {
+  /// Bytes on their way to the disk, and when the oldest of them was taken.
+  struct pending_bytes {
+    std::uint64_t count = 0;
+    rt::time_point since = rt::time_point::max();
+
+    /// Moves the bytes of `other` here.
+    void take(pending_bytes& other);
+  };
+
  public:
   /// One log as a round sees it. `begin_*`, `end_*` and `on_failed` are called on the core, `write` and `sync` on a
   /// worker, never two of one kind at once.
   class member {
    public:
-    /// Takes what has gathered for `write`.
-    virtual void begin_write() = 0;
+    /// Takes what has gathered for `write`. With `defers_writeback`, the disk gets those bytes only with their sync.
+    virtual void begin_write(bool defers_writeback) = 0;
     virtual result<void> write() = 0;
     virtual void end_write() = 0;
     /// Takes the files for `sync`: those that were written, with `and_taken` those that `write` is about to.
@@ -76,13 +88,24 @@ class sync_group {
     virtual result<void> late_sync() = 0;
     virtual void end_late_sync() = 0;
 
+    [[nodiscard]] std::uint64_t unsynced_bytes() const {
+      return queued_bytes_ + writing_.count + written_.count + syncing_.count;
+    }
+
    protected:
     ~member() = default;
 
    private:
     friend sync_group;
+    /// Empties the queue's count.
+    [[nodiscard]] pending_bytes take_queued();
+
     round_state rounds_;
     std::uint64_t queued_bytes_ = 0;
+    rt::time_point queued_since_{};
+    pending_bytes writing_;
+    pending_bytes written_;
+    pending_bytes syncing_;
   };
 
   using failure_callback = std::move_only_function<void(const error& why)>;
@@ -113,6 +136,8 @@ class sync_group {
   /// Waits until no round runs or is due. Call it before the group is destroyed.
   [[nodiscard]] rt::task<void> drained();
 
+  [[nodiscard]] unsynced_limit& limit() { return limit_; }
+
   /// Fails the group, as a failed write does; for errors of other file operations in the directory.
   void fail(const error& why);
   [[nodiscard]] bool failed() const { return failure_.has_value(); }
@@ -140,6 +165,8 @@ class sync_group {
   /// Call around each round that syncs.
   [[nodiscard]] rt::time_point begin_timing();
   void end_timing(rt::time_point begun);
+  /// Call after a round has made the logs' bytes durable. Waiting writers are resumed inside the call.
+  void count_synced(const std::vector<member*>& logs);
   void schedule();
   void start_rounds();
   rt::task<void> write_round(bool and_sync);
@@ -167,6 +194,7 @@ class sync_group {
   rt::world& world_;
   const unsigned jobs_;
   const bool write_while_syncing_;
+  unsynced_limit limit_;
   failure_callback on_failure_;
   std::optional<error> failure_;
   std::vector<member*> members_;

@@ -89,7 +89,7 @@ class segment_upload {
       co_await storage::run_background_job(scheduler_, disk_, [&] { has_more = scan.step(); });
       // A replica that has lost the lead may have cut the file.
       MOLDAU_CO_TRY(check_leader());
-      partition()->log().report_read(has_more);
+      partition()->log().report_read(has_more, source_->base);
       if (!has_more && has_more.error().code == errc::corrupt_message) {
         partition()->log().report_damage(source_->base, has_more.error().message);
       }
@@ -110,7 +110,7 @@ class segment_upload {
     co_await storage::run_background_job(
         scheduler_, disk_, [&] { count = source_->file->read_at(scanned_.position + position, out.writable()); });
     MOLDAU_CO_TRY(check_leader());
-    partition()->log().report_read(count);
+    partition()->log().report_read(count, source_->base);
     MOLDAU_CO_TRY(count);
     if (*count != out.size()) co_return fail(errc::io_error, "the local segment has become shorter");
     co_return out;

@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+#include <chrono>
 #include <exception>
 
 namespace moldau::testing::sim {
@@ -119,11 +121,50 @@ result<void> disk::begin_read(std::string_view path, std::uint64_t position, std
 }
 
 result<void> disk::write_back(std::string_view path, inode& file) {
+  queue_writes(file);
   if (!failing_writeback_ || !path.starts_with(*failing_writeback_)) return {};
   if (std::erase_if(file.unsynced, [](const inode::unsynced_change& one) { return !one.resize; }) == 0) return {};
   failing_writeback_.reset();
   file.evict();
   return fail(errc::io_error, fmt::format("{}: the writeback has discarded its pages", path));
+}
+
+std::uint64_t disk::completed_bytes() {
+  const std::chrono::duration<double> passed = queue_.now() - std::exchange(completed_at_, queue_.now());
+  const auto all = static_cast<double>(queued_bytes_);
+  const auto rate = static_cast<double>(faults_.bytes_per_second);
+  completed_bytes_ = rate == 0 ? all : std::min(all, completed_bytes_ + rate * passed.count());
+  return static_cast<std::uint64_t>(completed_bytes_);
+}
+
+std::uint64_t disk::backlog_bytes() {
+  std::uint64_t out = queued_bytes_ - completed_bytes();
+  for (const std::string& path : files()) out += image_.find(path)->dirty_bytes;
+  return out;
+}
+
+rt::duration disk::time_left(const queued_sync& sync) {
+  const std::uint64_t completed = completed_bytes();
+  if (sync.file->queue_position <= completed) return {};
+  return std::chrono::ceil<rt::duration>(std::chrono::duration<double>(
+      static_cast<double>(sync.file->queue_position - completed) / static_cast<double>(faults_.bytes_per_second)));
+}
+
+void disk::note_written(inode& file, std::uint64_t bytes) const {
+  if (faults_.bytes_per_second > 0) file.dirty_bytes += bytes;
+}
+
+void disk::queue_writes(inode& file) {
+  if (file.dirty_bytes == 0) return;
+  // An idle disk saves no bandwidth for later.
+  static_cast<void>(completed_bytes());
+  queued_bytes_ += std::exchange(file.dirty_bytes, 0);
+  file.queue_position = queued_bytes_;
+}
+
+void disk::queue_sync(std::string_view path, const disk_image::node& file) {
+  queue_writes(*file);
+  if (is_on_worker_ && faults_.bytes_per_second > 0) queued_syncs_.push_back({std::string(path), file});
 }
 
 result<bool> disk::begin(disk_op op, std::string_view path, const actor& who) {

@@ -41,6 +41,12 @@ struct unreadable_range {
   }
 };
 
+/// A sync that waits for a disk's queue.
+struct queued_sync {
+  std::string path;
+  disk_image::node file;
+};
+
 /// One host's disk, which outlives its processes. What rules what survives is told at `disk_image`, `power_cut` and
 /// `disk_options`; this class adds the controls for tests and checkers, which take no time and are never faulty.
 ///
@@ -75,6 +81,13 @@ class disk {
   [[nodiscard]] bool is_hung(const rt::pending_file_call& call) const;
   /// The first operation that has hung since the last call.
   [[nodiscard]] std::optional<rt::pending_file_call> take_hung_call() { return std::exchange(hung_call_, {}); }
+  /// The bytes that have passed the queue of a disk with a bandwidth, and those that were written and haven't.
+  [[nodiscard]] std::uint64_t completed_bytes();
+  [[nodiscard]] std::uint64_t backlog_bytes();
+  /// The syncs that have begun to wait for the queue since the last call.
+  [[nodiscard]] std::vector<queued_sync> take_queued_syncs() { return std::exchange(queued_syncs_, {}); }
+  /// How long the sync has yet to wait, if nothing changes.
+  [[nodiscard]] rt::duration time_left(const queued_sync& sync);
   /// The `n`th operation of that kind from now on (1: the next) fails with `code`.
   void fail_nth(disk_op op, std::uint64_t n, errc code = errc::io_error);
   /// How many of those failures haven't come yet; and takes them back.
@@ -111,6 +124,9 @@ class disk {
   [[nodiscard]] result<void> begin_read(std::string_view path, std::uint64_t position, std::uint64_t size,
                                         const actor& who);
   [[nodiscard]] result<void> write_back(std::string_view path, inode& file);
+  void note_written(inode& file, std::uint64_t bytes) const;
+  void queue_writes(inode& file);
+  void queue_sync(std::string_view path, const disk_image::node& file);
   /// Whether a worker's job makes the following calls.
   void set_on_worker(bool is_on_worker) { is_on_worker_ = is_on_worker; }
   /// What is written counts in the trace.
@@ -144,6 +160,11 @@ class disk {
   bool is_on_worker_ = false;
   std::string path_blocking_core_;
   std::optional<std::string> failing_writeback_;
+  /// All bytes that have entered the queue, and those that had left it at `completed_at_`.
+  std::uint64_t queued_bytes_ = 0;
+  double completed_bytes_ = 0;
+  rt::duration completed_at_{};
+  std::vector<queued_sync> queued_syncs_;
   std::uint64_t changes_ = 0;
   std::optional<std::uint64_t> crash_at_;
   ending crash_as_ = ending::power_cut;

@@ -29,6 +29,9 @@ struct inode {
   std::map<std::string, std::shared_ptr<inode>, std::less<>> entries;
   std::map<std::string, std::shared_ptr<inode>, std::less<>> durable_entries;
   std::int64_t modified_ms = 0;
+  /// On a disk with a bandwidth: the written bytes that aren't in its queue yet, and where the others end in it.
+  std::uint64_t dirty_bytes = 0;
+  std::uint64_t queue_position = 0;
 
   void write(std::uint64_t position, bytes_view bytes);
   void resize(std::uint64_t size);

@@ -30,6 +30,10 @@ struct disk_options {
   delay_range sync_latency{std::chrono::microseconds(100), std::chrono::milliseconds(2)};
   delay_range slow_latency{std::chrono::milliseconds(20), std::chrono::seconds(2)};
   double slow = 0;
+  /// The bandwidth; 0: unlimited. Writebacks and syncs put a file's new bytes into one queue. A worker's job with a
+  /// sync lasts until the queue has passed that file's last byte, as in Linux also one that was queued after the sync
+  /// began.
+  std::uint64_t bytes_per_second = 0;
   /// Probabilities that one call fails with `io_error`. A failed write may have written a part; after a failed sync
   /// some of what it should have synced is gone for good at the next power cut, and no later sync brings it back.
   double write_error = 0;

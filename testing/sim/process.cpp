@@ -1,5 +1,7 @@
 #include "testing/sim/process.hpp"
 
+#include <algorithm>
+
 #include "testing/sim/host.hpp"
 
 namespace moldau::testing::sim {
@@ -93,7 +95,13 @@ rt::worker_group& core_world::add_worker_group() {
 }
 
 std::vector<rt::pending_file_call> core_world::pending_file_calls() {
-  return process_.hung_calls();
+  return process_.pending_calls();
+}
+
+std::optional<std::uint64_t> core_world::count_device_writes(const std::string& file_system_id) {
+  // Without a bandwidth, a hung directory stands for a device of its own.
+  if (file_system_id.empty() || host_.disk().faults().bytes_per_second == 0) return std::nullopt;
+  return host_.disk().completed_bytes();
 }
 
 rt::file_system_info core_world::file_system_of(const std::string& /*path*/) {
@@ -151,9 +159,12 @@ void process::worker_pool::run(rt::work what, rt::world& home, rt::work then) {
   owner.hand_out_work(*this);
 }
 
-std::vector<rt::pending_file_call> process::hung_calls() const {
+std::vector<rt::pending_file_call> process::pending_calls() const {
   std::vector<rt::pending_file_call> out;
   for (const auto& [id, call] : hung_calls_) out.push_back({.id = id, .operation = call.operation, .path = call.path});
+  for (const auto& [id, syncs] : queued_syncs_) {
+    if (!hung_calls_.contains(id)) out.push_back({.id = id, .operation = "sync", .path = syncs.front().path});
+  }
   return out;
 }
 
@@ -181,19 +192,29 @@ void process::run_job(worker_pool& pool, std::uint64_t id) {
   disk_.set_on_worker(true);
   const rt::duration cost = shared_.queue.run_as(*this, std::move(pool.running.at(id).what));
   disk_.set_on_worker(false);
+  std::vector<queued_sync> syncs = disk_.take_queued_syncs();
   if (dead()) return;
+  if (!syncs.empty()) queued_syncs_.emplace(id, std::move(syncs));
   if (auto call = disk_.take_hung_call()) hung_calls_.emplace(id, *std::move(call));
   const rt::duration delay = shared_.queue.random().within(shared_.settings.worker_delay);
   shared_.queue.at(shared_.queue.now() + cost + delay, this, [this, &pool, id] { finish_job(pool, id); });
 }
 
 void process::finish_job(worker_pool& pool, std::uint64_t id) {
+  constexpr rt::duration poll_interval = std::chrono::milliseconds(100);
+  rt::duration wait{};
   if (const auto call = hung_calls_.find(id); call != hung_calls_.end() && disk_.is_hung(call->second)) {
-    constexpr auto poll_interval = std::chrono::milliseconds(100);
-    shared_.queue.at(shared_.queue.now() + poll_interval, this, [this, &pool, id] { finish_job(pool, id); });
+    wait = poll_interval;
+  } else if (const auto syncs = queued_syncs_.find(id); syncs != queued_syncs_.end()) {
+    for (const queued_sync& one : syncs->second) wait = std::max(wait, disk_.time_left(one));
+  }
+  if (wait > rt::duration::zero()) {
+    shared_.queue.at(shared_.queue.now() + std::min(wait, poll_interval), this,
+                     [this, &pool, id] { finish_job(pool, id); });
     return;
   }
   hung_calls_.erase(id);
+  queued_syncs_.erase(id);
   auto done = pool.running.extract(id);
   done.mapped().home->post(std::move(done.mapped().then));
   hand_out_work(pool);

@@ -49,6 +49,7 @@ class core_world final : public rt::world, public rt::reserved_workers, public r
   void run_on_reserved_worker(rt::work what, rt::work then) override;
   [[nodiscard]] rt::worker_group& add_worker_group() override;
   [[nodiscard]] std::vector<rt::pending_file_call> pending_file_calls() override;
+  [[nodiscard]] std::optional<std::uint64_t> count_device_writes(const std::string& file_system_id) override;
   [[nodiscard]] rt::file_system_info file_system_of(const std::string& path) override;
   [[nodiscard]] std::optional<rt::inode_count> inodes_of(const std::string& path) override;
 
@@ -84,8 +85,8 @@ class process final : public actor {
   void bury() override;
   void run_on_worker(core_world& home, bool is_reserved, rt::work what, rt::work then);
   [[nodiscard]] rt::worker_group& add_worker_group() { return groups_.emplace_back(*this); }
-  /// Only hung calls last beyond an event.
-  [[nodiscard]] std::vector<rt::pending_file_call> hung_calls() const;
+  /// Only hung calls, and syncs that wait for the disk's queue, last beyond an event.
+  [[nodiscard]] std::vector<rt::pending_file_call> pending_calls() const;
   /// The path of a hung call that occupies a worker of the shared pool; empty if there is none.
   [[nodiscard]] std::string path_blocking_shared_worker() const;
 
@@ -120,6 +121,7 @@ class process final : public actor {
   std::deque<worker_pool> groups_;
   /// By the number of their job.
   std::map<std::uint64_t, rt::pending_file_call> hung_calls_;
+  std::map<std::uint64_t, std::vector<queued_sync>> queued_syncs_;
   std::uint64_t jobs_ = 0;
   bool buried_ = false;
 };

@@ -20,9 +20,7 @@ result<void> simulated_file::must_be_writable() const {
 
 result<void> simulated_file::begin_read(std::uint64_t position, std::uint64_t size) {
   MOLDAU_TRY(failures_.check());
-  auto begun = storage_.begin_read(path_, position, size, who_);
-  if (!begun && begun.error().code == errc::io_error) return failures_.keep(std::move(begun).error());
-  return begun;
+  return storage_.begin_read(path_, position, size, who_);
 }
 
 result<std::size_t> simulated_file::read_at(std::uint64_t position, mutable_bytes into) {
@@ -73,6 +71,7 @@ result<void> simulated_file::write_whole(std::uint64_t position, bytes_view byte
     }
   }
   node_->write(position, fitting);
+  storage_.note_written(*node_, fitting.size());
   storage_.trace(fitting);
   node_->modified_ms = wall_ms_();
   if (*begun) return storage_.crash();
@@ -94,6 +93,7 @@ result<void> simulated_file::sync_file() {
     if (!who_.dead()) node_->fail_sync(storage_.random());
     return std::unexpected(begun.error());
   }
+  storage_.queue_sync(path_, node_);
   if (!*begun || storage_.random().chance(0.5)) node_->sync();
   if (*begun) return storage_.crash();
   return {};
@@ -128,6 +128,7 @@ result<void> simulated_file::sync_folder_tree() {
     if (at->directory) {
       storage_.image().sync_directory(at);
     } else {
+      storage_.queue_sync(path_, at);
       at->sync();
     }
   };

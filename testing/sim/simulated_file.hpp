@@ -37,7 +37,7 @@ class simulated_file final : public rt::file, public rt::cache_hints, public rt:
   [[nodiscard]] result<std::size_t> read_resident(std::uint64_t position, mutable_bytes into) override;
   [[nodiscard]] bool is_resident(std::uint64_t position, std::uint64_t size) override;
   void make_resident(std::uint64_t position, std::uint64_t size) override;
-  /// A power cut may keep any unsynced write already, so this changes nothing unless it fails.
+  /// A power cut may keep any unsynced write already, so unless it fails, this only fills the disk's queue.
   void start_writeback(std::uint64_t position, std::uint64_t size) override;
   void evict(std::uint64_t position, std::uint64_t size) override;
   /// Always from 64 folders on, and by chance from 4 on, so that scenarios take both paths.

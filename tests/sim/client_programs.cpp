@@ -194,6 +194,10 @@ rt::task<void> group_reader::run() {
     const auto got = co_await consumer_->poll(std::chrono::milliseconds(below(1500)));
     // A request of the machine's process before it may come late, and take the member's place.
     if (!got && got.error().code == errc::fenced_instance_id) break;
+    if (!got && in_.records.is_unreadable(got.error().code)) {
+      co_await world_.sleep_for(200ms);
+      continue;
+    }
     if (!got) {
       in_.out.fail(fmt::format("{} can't read: {}", name_, described(got.error())));
       break;

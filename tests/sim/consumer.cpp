@@ -133,7 +133,7 @@ bool consumer::take(const fetch_response& answer) {
         context_.out.fail(fmt::format("{}: nobody asked for {}-{}", name_, topic.topic, data.partition_index.value()));
         continue;
       }
-      if (is_passing(data.error_code)) {
+      if (is_passing(data.error_code) || context_.records.is_unreadable(data.error_code)) {
         at->changed = true;
         fine = false;
       } else {

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <chrono>
 #include <optional>
 #include <utility>
@@ -62,7 +63,8 @@ testing::sim::unreadable_range draw_unreadable_range(testing::sim::random_source
   return {.path_prefix = std::move(directory), .path_suffix = ".log", .from = random.below(300), .hangs = hangs};
 }
 
-void strike_pages(testing::sim::simulator& world, broker_process& broker, const std::string& directory, verdict& out) {
+void strike_pages(testing::sim::simulator& world, broker_process& broker, const std::string& directory,
+                  record_ledger& records, verdict& out) {
   testing::sim::random_source& random = world.random();
   testing::sim::disk& disk = broker.host().disk();
   const bool is_writeback = random.chance(0.5);
@@ -71,9 +73,11 @@ void strike_pages(testing::sim::simulator& world, broker_process& broker, const 
   const std::string what = fmt::format("{} in {} of {}", fault, directory, broker.host().name());
   world.logs().add("nemesis", base::log_level::warn, "nemesis", what);
   const std::uint64_t bad_reads_before = disk.bad_reads();
+  const rt::duration struck_at = world.now();
   if (is_writeback) {
     disk.fail_next_writeback(directory);
   } else {
+    if (!hangs) records.note_unreadable_range();
     disk.set_unreadable(draw_unreadable_range(random, directory, hangs));
   }
   const auto has_met_error = [&] {
@@ -85,10 +89,16 @@ void strike_pages(testing::sim::simulator& world, broker_process& broker, const 
   disk.set_unreadable(std::nullopt);
   if (!disk.path_blocking_core().empty()) out.fail("a core waits for a read of " + disk.path_blocking_core());
   if (!must_fail) return;
+  const auto is_report = [&](const testing::sim::log_line& line) {
+    return line.at >= struck_at && line.message.contains("unreadable sector");
+  };
   const auto has_failed = [&] {
+    if (!is_writeback && std::ranges::any_of(world.logs().lines(), is_report)) return true;
     return !broker.host().running() || (broker.ready() && broker.node()->directories().failed_count() > 0);
   };
   if (!world.run_until(has_failed, std::chrono::minutes(3))) return out.fail("the broker goes on after " + what);
+  // The restart may come at any point of a repair.
+  if (!is_writeback) world.run_for(std::chrono::milliseconds(random.below(3000)));
   broker.restart();
 }
 

@@ -25,8 +25,10 @@ rt::task<void> move_logs_between_disks(testing::sim::simulator& world, broker_gr
                                                                    std::string directory, bool hangs);
 
 /// A writeback or reads fail in one of a ready node's directories, or reads hang for a moment. After an error, the node
-/// must stop or take the directory offline. It is then restarted with a healthy disk.
-void strike_pages(testing::sim::simulator& world, broker_process& broker, const std::string& directory, verdict& out);
+/// must stop or take the directory offline, or after a read report its replica. It is then restarted with a healthy
+/// disk.
+void strike_pages(testing::sim::simulator& world, broker_process& broker, const std::string& directory,
+                  record_ledger& records, verdict& out);
 
 /// A partition that the node leads though the directory of its log has failed; empty if there is none.
 [[nodiscard]] std::string find_leader_on_failed_disk(broker_group& brokers, std::size_t node);

@@ -267,6 +267,7 @@ void nemesis::strike(fault what) {
       break;
     case fault::failing_reads:
       disk_fails_ = true;
+      records_.note_unreadable_range();
       disk.set_unreadable(draw_unreadable_range(random, "/", false));
       break;
     case fault::hanging_reads:
@@ -284,7 +285,7 @@ void nemesis::strike(fault what) {
       break;
   }
   // The broker meets the fault sooner or later. It has to end by itself, with a sentence, or take its second log
-  // directory offline.
+  // directory offline. An unreadable segment only has to be reported as damaged.
   const auto struck_at = world_.now();
   wait_for_end(what == fault::failing_reads ? 10s : 30s);
   // Reads work again, so a broker that only retries them would go on.
@@ -296,9 +297,11 @@ void nemesis::strike(fault what) {
     });
   };
   const bool has_warned = has_logged("the disk is full: ") || has_logged("for its journal marker");
+  const bool has_noted_damage = what == fault::failing_reads && has_logged("is damaged at or after offset");
   // A full disk only costs a log its list of segments, its summary or its journal marker, with a warning: retention
   // must still be able to free space.
-  const bool may_go_on = what == fault::disk_full || has_read_only_memory || (is_write_without_space && has_warned);
+  const bool may_go_on =
+      what == fault::disk_full || has_read_only_memory || has_noted_damage || (is_write_without_space && has_warned);
   // The first directory holds the metadata, so the broker mustn't go on without it.
   const auto has_offline_directory = [&] {
     return broker_.ready() && broker_.node()->directories().failed_count() > 0 && !broker_.node()->logs().has_failed(0);
@@ -306,7 +309,8 @@ void nemesis::strike(fault what) {
   // A broker that has begun to stop may still wait for a job from the time of a slow disk.
   const bool must_end = broker_.failure() || (disk.failures_to_come() == 0 && !may_go_on && !has_offline_directory());
   if (host.running() && must_end) wait_for_end(stop_limit);
-  if (has_offline_directory()) {
+  // The only replica stays damaged until the next start.
+  if (has_offline_directory() || (has_noted_damage && host.running() && !broker_.failure())) {
     host.kill();
     records_.process_ended();
     return revive();

@@ -8,6 +8,7 @@
 #include <string_view>
 #include <unordered_map>
 
+#include "moldau/core/errc.hpp"
 #include "moldau/core/ids.hpp"
 #include "moldau/core/topic_partition.hpp"
 #include "tests/sim/verdict.hpp"
@@ -70,6 +71,9 @@ class record_ledger {
   /// While reads hang, the broker answers fetches for that disk without records, so that its other disks are served.
   void set_reads_hang(bool hang) { reads_hang_ = hang; }
   [[nodiscard]] bool reads_hang() const { return reads_hang_; }
+  /// From the first unreadable range on, a fetch from a partition's only in-sync replica may get CORRUPT_MESSAGE.
+  void note_unreadable_range() { had_unreadable_range_ = true; }
+  [[nodiscard]] bool is_unreadable(errc code) const { return had_unreadable_range_ && code == errc::corrupt_message; }
   /// A clean stop: all that was there is on the disk.
   void stopped();
   /// Everything from `log_start` to `high_watermark` has been read and fed to `saw`: checks what is left.
@@ -107,6 +111,7 @@ class record_ledger {
   verdict& out_;
   bool synced_;
   bool reads_hang_ = false;
+  bool had_unreadable_range_ = false;
   std::map<topic_partition, partition> partitions_;
   std::set<std::string, std::less<>> ordered_;
   std::uint64_t life_ = 1;

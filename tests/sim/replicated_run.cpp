@@ -338,7 +338,7 @@ void replicated_run::strike() {
   const std::size_t first = world_.random().below(brokers_.size());
   if ((what_.new_disks || what_.several_disks) && brokers_.at(first).ready() && world_.random().chance(0.25)) {
     const std::string directory(several_directories[what_.several_disks ? world_.random().below(3) : 0]);
-    strike_pages(world_, brokers_.at(first), directory, found_);
+    strike_pages(world_, brokers_.at(first), directory, records_, found_);
     brokers_.live(up_to(5s));
   }
   if (what_.several_disks && brokers_.is_broker(first) && world_.random().chance(0.6)) return lose_log_directory(first);

@@ -5,6 +5,7 @@
 #include "tests/sim/absence_run.hpp"
 #include "tests/sim/changing_rollback.hpp"
 #include "tests/sim/changing_run.hpp"
+#include "tests/sim/overload_run.hpp"
 #include "tests/sim/replicated_run.hpp"
 #include "tests/sim/share_run.hpp"
 #include "tests/sim/transaction_run.hpp"
@@ -167,6 +168,11 @@ const std::vector<scenario>& all_scenarios() {
        .strikes = 3,
        .settings = [](std::uint64_t seed) { return seed % 3 == 0 ? sim::rough(seed) : sim::calm(); },
        .own_run = run_rollback},
+      {.name = "overload",
+       .about = "producers offer more than the disks take, with each value of acks and with log.flush.ack=false",
+       .faults = {},
+       .settings = [](std::uint64_t) { return sim::calm(); },
+       .own_run = run_overload},
       {.name = "three_calm",
        .about = "three brokers that replicate, and nothing fails",
        .faults = {fault::slow_disk},

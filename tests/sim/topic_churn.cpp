@@ -250,6 +250,7 @@ rt::task<bool> topic_churn::use(const std::string& name) {
   const auto& got = read->message.responses.front().partitions.front();
   const auto first = wire::first_batch(got.records.bytes());
   if (got.error_code == errc::kafka_storage_error || got.error_code == errc::not_leader_or_follower) co_return true;
+  if (context_.records.is_unreadable(got.error_code)) co_return true;
   if (got.error_code != errc::none || !first || first->base_offset() != answer.base_offset ||
       first->size_bytes() != batch->size() || first->crc() != wire::batch_view(*batch).crc()) {
     context_.out.fail(fmt::format("{} doesn't give back what was written at offset {}: {}", name,

@@ -30,6 +30,7 @@ SEEDS = {
     "trims": Goal(0.04, STORAGE, 2000),
     "compaction": Goal(0.04, STORAGE, 3000),
     "disks": Goal(1.16, f"src/storage src/balance {REPLICATION}", 500),
+    "overload": Goal(1.0, f"src/storage {REPLICATION} src/broker/handlers", 300),
     "three_brokers": Goal(0.2, REPLICATION, 2000),
     "five_brokers": Goal(0.3, REPLICATION, 1500),
     "absences": Goal(0.21, f"src/storage {REPLICATION}", 1500),

@@ -41,10 +41,16 @@ directory_health::directory_health(node_services& node, lifecycle& life, const c
                  .on_hung = std::bind_front(&directory_health::disk_hung, this),
                  .on_checked = [this] { disks_checked(); }}) {}
 
+void directory_health::attach_devices() {
+  const std::vector<std::string> paths = with_metadata_directory(usable(), node_.static_config());
+  for (std::size_t i = 0; i < paths.size(); ++i) watchdog_.set_device(paths[i], node_.disks().file_system_id(i));
+}
+
 void directory_health::attach_roles(partition_roles& roles) {
   MOLDAU_ASSERT(logs_ != nullptr && roles_ == nullptr);
   roles_ = &roles;
   slow_syncs_.resize(usable().size());
+  overloads_.resize(usable().size());
 }
 
 std::size_t directory_health::index_of(const std::string& path) const {
@@ -59,15 +65,17 @@ bool directory_health::is_cordoned(const directory_id& directory) const {
 
 void directory_health::disks_checked() {
   if (roles_ == nullptr) return;
-  for (std::size_t i = 0; i < usable().size(); ++i) check_syncs(i);
+  for (std::size_t i = 0; i < usable().size(); ++i) {
+    check_syncs(i);
+    check_overload(i);
+  }
   logs_->end_blocked_waits();
   roles_->disks_checked();
 }
 
 void directory_health::check_syncs(std::size_t directory) {
   slow_sync_detector& syncs = slow_syncs_[directory];
-  // These have messages of their own.
-  if (logs_->has_failed(directory) || watchdog_.is_stalled(usable()[directory])) {
+  if (logs_->has_failed(directory)) {
     syncs = {};
     return;
   }
@@ -84,6 +92,29 @@ std::string directory_health::describe_slow_syncs(std::size_t directory) const {
       "acknowledgements in {} are stalled: writes wait more than {} s for its disk. Look for other programs that use "
       "the disk, or lower the load",
       usable()[directory], slow_sync_detector::slow_seconds);
+}
+
+void directory_health::check_overload(std::size_t directory) {
+  overload_detector& load = overloads_[directory];
+  if (logs_->has_failed(directory)) {
+    load = {};
+    return;
+  }
+  const bool was_overloaded = load.is_overloaded();
+  const storage::waiting_writers& writers = logs_->writers_of(directory);
+  load.check(writers.now, writers.ever);
+  if (load.is_overloaded() && !was_overloaded) node_.log().warn("{}", describe_overload(directory));
+  if (!load.is_overloaded() && was_overloaded) {
+    node_.log().warn("the disk of {} keeps up with its writers again", usable()[directory]);
+  }
+}
+
+std::string directory_health::describe_overload(std::size_t directory) const {
+  if (!overloads_[directory].is_overloaded()) return {};
+  return fmt::format(
+      "the disk of {} is too slow for its load, so producers and followers are slowed down. Set a quota for the "
+      "fastest producers, or add disks or brokers",
+      usable()[directory]);
 }
 
 void directory_health::disk_hung(const std::string& path, const std::string& why) {
@@ -174,13 +205,16 @@ wire::directory_status directory_health::status(std::size_t directory) const {
     if (!sentence.empty()) to.push_back(std::move(sentence));
   };
   const auto add_findings = [&](std::size_t index, const std::string& path) {
-    add(out.problems, watchdog_.describe_stall(path));
+    // These describe one condition, so only the gravest is shown.
+    std::string delay = watchdog_.describe_stall(path);
+    if (delay.empty() && index < usable().size()) delay = describe_slow_syncs(index);
+    add(out.problems, delay.empty() ? watchdog_.describe_slowness(path) : delay);
     add(out.problems, disks.describe_inode_shortage(index));
     add(out.problems, disks.describe_quota(index));
     add(out.warnings, disks.describe_weakness(index));
   };
   add_findings(directory, usable()[directory]);
-  add(out.problems, describe_slow_syncs(directory));
+  add(out.warnings, describe_overload(directory));
   if (directory > 0) return out;
   // The first directory also reports for the node: a response has no entry for a separate metadata directory.
   const std::string& metadata_path = node_.static_config().metadata_log_dir();

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "broker/cluster_view.hpp"
+#include "broker/directories/overload_detector.hpp"
 #include "broker/directories/slow_sync_detector.hpp"
 #include "broker/wiring/directories.hpp"
 #include "broker/wiring/disk_watchdog.hpp"
@@ -48,6 +49,8 @@ class directory_health {
 
   void start() { watchdog_.start(); }
   void stop() { watchdog_.stop(); }
+  /// Call it once the node's `disk_monitor` has started.
+  void attach_devices();
   /// Call it before the logs are loaded.
   void attach_logs(storage::log_manager& logs) { logs_ = &logs; }
   /// Call it once every replica has its role. Until then, a hung disk fails the start.
@@ -81,6 +84,9 @@ class directory_health {
   void check_syncs(std::size_t directory);
   /// A sentence; empty unless acknowledgements are stalled.
   [[nodiscard]] std::string describe_slow_syncs(std::size_t directory) const;
+  void check_overload(std::size_t directory);
+  /// A sentence; empty unless writers keep waiting for the limit of unsynced bytes.
+  [[nodiscard]] std::string describe_overload(std::size_t directory) const;
   void disk_hung(const std::string& path, const std::string& why);
   void end_blocked_stop(const std::string& path);
   /// Returns false if the node gives up first.
@@ -101,6 +107,7 @@ class directory_health {
 
   std::vector<directory_id> failed_;
   std::vector<slow_sync_detector> slow_syncs_;
+  std::vector<overload_detector> overloads_;
   std::string awaited_directory_;
   std::optional<rt::time_point> blocked_stop_since_;
 };

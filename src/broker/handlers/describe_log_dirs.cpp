@@ -1,8 +1,11 @@
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <chrono>
 #include <map>
 #include <optional>
 #include <set>
+#include <string>
 #include <string_view>
 #include <utility>
 
@@ -32,6 +35,7 @@ constexpr auto cordon_check_interval = std::chrono::milliseconds(2);
 struct measured_log {
   std::uint64_t size_bytes = 0;
   offset end{0};
+  bool is_damaged = false;
   std::optional<wire::tiering_status> tiering = {};
 };
 using sizes = std::map<topic_id_partition, measured_log>;
@@ -42,13 +46,31 @@ rt::task<sizes> measure(shard& at) {
   for (unsigned core = 0; core < at.world().core_count(); ++core) {
     co_await at.world().call_on(core, [&]() -> rt::task<void> {
       for (const auto& [id, partition] : at.on_core(core).partitions()) {
-        out[id] = {partition->log().size_bytes(), partition->log().log_end()};
+        out[id] = {partition->log().size_bytes(), partition->log().log_end(), partition->log().is_damaged()};
         if (at.on_core(core).has_remote()) out[id].tiering = at.on_core(core).remote().status(*partition);
       }
       co_return;
     });
   }
   co_return out;
+}
+
+/// The directory's own findings, and its damaged logs. Call on core 0.
+wire::directory_status status_with_damage(control_plane& owner, std::size_t directory, const sizes& measured) {
+  wire::directory_status out = owner.directories().status(directory);
+  std::size_t count = 0;
+  std::string example;
+  for (const auto& [id, log] : measured) {
+    if (!log.is_damaged) continue;
+    const auto known = owner.logs().logs().find(id);
+    if (known == owner.logs().logs().end() || known->second.directory != directory) continue;
+    if (count++ == 0) example = fmt::format("{}-{}", known->second.partition.topic, id.partition.value());
+  }
+  if (count == 0) return out;
+  out.warnings.push_back(fmt::format(
+      "{}{} in {} can't be read in full, and no other replica has repaired that. See the broker's log", example,
+      count > 1 ? fmt::format(" and {} more", count - 1) : "", owner.directories().usable()[directory]));
+  return out;
 }
 
 /// A change of `cordoned.log.dirs` takes effect only after a heartbeat has told the controller. Call on core 0.
@@ -84,7 +106,7 @@ rt::task<describe_log_dirs_response> answer_describe_log_dirs(shard& at, request
       auto& to = out.results.emplace_back();
       to.log_dir = what.arena.store(owner.directories().full_path(directory.path));
       if (what.api_version >= first_log_dirs_version_with_tags) {
-        const std::string status = owner.directories().status(out.results.size() - 1).encode();
+        const std::string status = status_with_damage(owner, out.results.size() - 1, of).encode();
         to.unknown_tags.push_back({.tag = wire::directory_status_tag, .data = what.arena.store(as_bytes(status))});
       }
       if (directory.has_failed) {

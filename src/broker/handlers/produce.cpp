@@ -104,6 +104,31 @@ result<void> check_mirror_fence(shard& there, const replica::partition& partitio
                                                      partition.log().log_end().value(), e.restored_after.value()));
 }
 
+error stalled_disk_error() {
+  return {errc::kafka_storage_error, "The partition's disk doesn't respond."};
+}
+
+/// Runs on the entries' core, and waits for one turn at each disk that has too many unsynced bytes. The request keeps
+/// its memory meanwhile, so its batches are refused if their disk hangs.
+rt::task<void> await_disk_turns(shard& there, const pooled_vector<entry*>& entries) {
+  pooled_vector<std::pair<const storage::unsynced_limit*, bool>> turns;
+  for (entry* e : entries) {
+    replica::partition* partition = there.find_partition(e->id);
+    if (partition == nullptr || !partition->leads()) continue;
+    const storage::log& log = partition->log();
+    auto turn = std::ranges::find(turns, &log.limit(), &decltype(turns)::value_type::first);
+    if (turn == turns.end()) {
+      if (!log.must_wait_for_disk(e->batch.size())) continue;
+      // The log may be gone after the wait.
+      storage::unsynced_limit& limit = log.limit();
+      const std::string folder = log.directory();
+      const bool has_turn = co_await limit.await_turn([&] { return there.owner().watchdog().is_stalled(folder); });
+      turn = turns.emplace(turns.end(), &limit, has_turn);
+    }
+    if (!turn->second) e->fail(stalled_disk_error());
+  }
+}
+
 /// A batch whose topic validates schema ids.
 struct validated_entry {
   entry* of = nullptr;
@@ -188,7 +213,7 @@ class produce_call {
   std::size_t bad_records_ = 0;
   std::size_t grown_bytes_ = 0;
   coord::transaction_writer producer_;
-  /// One for the request itself, and one for each core that still verifies batches.
+  /// One for the request itself, and one for each core that still verifies batches or waits for a disk.
   std::size_t unqueued_ = 1;
   rt::gate running_;
   bool refuses_stalled_disks_ = false;
@@ -467,7 +492,10 @@ void produce_call::append_on_every_core() {
 rt::task<void> produce_call::append_on(unsigned core, pooled_vector<entry*> entries) {
   pooled_vector<entry*> transactional;
   std::ranges::copy_if(entries, std::back_inserter(transactional), &entry::is_transactional);
-  if (!transactional.empty()) ++unqueued_;
+  // Only an overloaded core is asked for turns, because the connection's next request then waits for its reply.
+  const bool needs_turns = shard_.on_core(core).produces().overloaded_disks().load(std::memory_order_relaxed) > 0;
+  const bool may_be_overtaken = needs_turns || !transactional.empty();
+  if (may_be_overtaken) ++unqueued_;
   const auto append_there = [&]() -> rt::task<void> {
     shard& there = shard_.on_core(core);
     struct appended {
@@ -486,7 +514,7 @@ rt::task<void> produce_call::append_on(unsigned core, pooled_vector<entry*> entr
         return e->fail(std::move(allowed).error());
       if (refuses_stalled_disks_ && partition->leads() &&
           there.owner().watchdog().is_stalled(partition->log().directory()))
-        return e->fail({errc::kafka_storage_error, "The partition's disk doesn't respond."});
+        return e->fail(stalled_disk_error());
       auto space =
           there.owner().disks().admit(partition->log().directory(), disk_monitor::writer::producer, e->batch.size());
       if (!space) return e->fail(partition->leads() ? space.error() : error{errc::not_leader_or_follower, {}});
@@ -506,11 +534,17 @@ rt::task<void> produce_call::append_on(unsigned core, pooled_vector<entry*> entr
       waiting.push_back(
           {e, replica::partition::use(*partition), info->last_offset + 1, partition->epoch(), *std::move(space)});
     };
+    if (needs_turns) {
+      co_await await_disk_turns(there, entries);
+      const auto has_failed = [](const entry* e) { return e->failure.code != errc::none; };
+      std::erase_if(entries, has_failed);
+      std::erase_if(transactional, has_failed);
+    }
     for (entry* e : entries) {
       if (!e->is_transactional) append(e);
     }
-    if (!transactional.empty()) {
-      co_await verify(there, transactional, append);
+    if (!transactional.empty()) co_await verify(there, transactional, append);
+    if (may_be_overtaken) {
       if (&there == &shard_) {
         note_queued();
       } else {

@@ -231,6 +231,10 @@ rt::task<void> fetch_lane::run() {
       }
       const auto held_bytes = static_cast<std::int32_t>(std::min<std::int64_t>(unsynced_bytes_, budgeted_bytes_ / 2));
       request.max_bytes = std::min(request.max_bytes, budgeted_bytes_ - held_bytes);
+      if (const auto most = std::exchange(overloaded_disk_bytes_, {});
+          most && std::cmp_less(*most, request.max_bytes)) {
+        request.max_bytes = static_cast<std::int32_t>(*most);
+      }
       fetching_ = *connection;
       answer = co_await (*connection)->call_at<fetch_response>(*version, std::move(request));
       fetching_.reset();
@@ -534,6 +538,10 @@ rt::task<void> fetch_lane::take_one(topic_id_partition id, replica::follower_pos
     if (is_new && is_throttled(one)) shard_.owner().throttle().follower.charge(got.batches.size());
     if (is_new && partition->state().is_being_copied(shard_.owner().id())) {
       done = co_await check_space(*partition, got.batches.size());
+    }
+    if (done && is_new && partition->log().must_wait_for_disk(got.batches.size())) {
+      static_cast<void>(co_await partition->log().limit().await_turn());
+      overloaded_disk_bytes_ = partition->log().limit().limit_bytes();
     }
     const topic_view* topic = shard_.find_topic(id.topic);
     const auto writer =

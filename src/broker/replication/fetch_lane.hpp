@@ -171,6 +171,9 @@ class fetch_lane {
   std::int32_t budgeted_bytes_ = 0;
   /// The memory of the responses whose records aren't synced yet.
   std::int64_t unsynced_bytes_ = 0;
+  /// The limit of the disk that the last response had to wait for, if any. A quiet partition's next record waits until
+  /// a whole response is appended, so the next one is no larger.
+  std::optional<std::uint64_t> overloaded_disk_bytes_;
   /// From the arrival of the last records until their sync.
   rt::duration sync_time_{};
   std::unique_ptr<lazy_connection> connection_;

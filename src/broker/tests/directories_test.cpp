@@ -14,6 +14,7 @@
 #include "broker/wiring/directories.hpp"
 #include "storage/file_names.hpp"
 #include "storage/log_manager.hpp"
+#include "wire/directory_status.hpp"
 #include "wire/protocol/delete_topics_request.hpp"
 #include "wire/protocol/delete_topics_response.hpp"
 #include "wire/protocol/describe_log_dirs_request.hpp"
@@ -81,6 +82,25 @@ TEST_F(DirectoriesTest, GetNoNewPartitionsWhileTheyAreCordoned) {
   EXPECT_EQ(create_topic("payments"), errc::invalid_replication_factor) << "there is no other broker";
   ASSERT_EQ(set_broker_config("1", "cordoned.log.dirs", ""), errc::none);
   EXPECT_EQ(create_topic("payments"), errc::none);
+}
+
+TEST_F(DirectoriesTest, NameALogThatTheDiskCannotRead) {
+  start();
+  ASSERT_EQ(create_topic("orders"), errc::none);
+  ASSERT_EQ(produce_values("orders", {"a"}).error, errc::none);
+  const auto warnings = [&] {
+    const auto told = ask<protocol::describe_log_dirs_response>(protocol::describe_log_dirs_request(), 5);
+    return wire::directory_status::find(told.message.results.at(0).unknown_tags).warnings;
+  };
+  EXPECT_TRUE(warnings().empty());
+  broker_.disk().set_unreadable({{.path_prefix = "/data/orders-0/", .path_suffix = ".log"}});
+  const topic_id_partition id{topic("orders").id, partition_id(0)};
+  const unsigned core = node_->logs().logs().at(id).core;
+  const storage::read_options first_batch{.from = offset(0), .upper_bound = offset(1), .may_hold_memory = false};
+  EXPECT_FALSE(world_.run(broker_, node_->logs().find(core, id)->read(first_batch), core));
+  ASSERT_EQ(warnings().size(), 1U);
+  EXPECT_TRUE(warnings().front().starts_with("orders-0 in /data can't be read in full"));
+  EXPECT_EQ(produce_values("orders", {"b"}).error, errc::none);
 }
 
 TEST_F(DirectoriesTest, MayBeCordonedFromTheStart) {

@@ -29,6 +29,7 @@ rt::task<result<shared_bytes>> read_log(storage::log& from, storage::read_option
     }
     return at;
   });
+  from.report_read(copied, options.from);
   if (!copied) co_return std::unexpected<error>(std::move(copied).error());
   co_return out.slice(0, *copied);
 }

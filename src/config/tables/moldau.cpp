@@ -63,7 +63,7 @@ constexpr definition moldau_table[] = {
      "Bytes of new records after which recovery points are saved, at most once a second; after a crash, about this "
      "much is checked."},
     {"moldau.log.dir.hang.timeout.ms", int64, "30000", at_least(1000), low, read_only, built,
-     "Milliseconds after which a log directory fails if one call to its disk hasn't returned."},
+     "Milliseconds after which a log directory fails if a call waits and its disk completes no write."},
     {"moldau.log.format", string, "text", one_of("text,json"), low, read_only, built,
      "How the broker writes its own log to stderr: lines for people, or one JSON object a line."},
     {"moldau.log.journal.bytes", int64, "67108864", at_least(65536), low, read_only, built,

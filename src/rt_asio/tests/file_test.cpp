@@ -1,10 +1,9 @@
 #include <fcntl.h>
-#include <linux/filter.h>
-#include <linux/seccomp.h>
-#include <sys/prctl.h>
+#include <linux/magic.h>
 #include <sys/resource.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
+#include <sys/vfs.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -13,6 +12,7 @@
 
 #include "rt_asio/posix_file.hpp"
 #include "rt_asio/posix_file_system.hpp"
+#include "rt_asio/tests/failing_calls.hpp"
 #include "rt_asio/tests/support.hpp"
 
 namespace moldau::rt_asio {
@@ -27,25 +27,6 @@ struct Files : testing::Test {
     return content ? std::string(as_text(content->view())) : content.error().message;
   }
 };
-
-/// Exit status of `body` in a forked child.
-template <typename F>
-int in_child(F body) {
-  const pid_t child = ::fork();
-  if (child == 0) ::_exit(body() ? 0 : 1);
-  int status = -1;
-  ::waitpid(child, &status, 0);
-  return status;
-}
-
-/// Makes a system call of this process fail from now on.
-bool fail_system_call(unsigned call, unsigned error_number) {
-  std::array<sock_filter, 4> steps{
-      {BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(seccomp_data, nr)), BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, call, 0, 1),
-       BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ERRNO | error_number), BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ALLOW)}};
-  const sock_fprog program{.len = steps.size(), .filter = steps.data()};
-  return ::prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) == 0 && ::prctl(PR_SET_SECCOMP, SECCOMP_MODE_FILTER, &program) == 0;
-}
 
 struct FailingCalls : Files {
   void SetUp() override { ASSERT_TRUE(file.write_at(0, as_bytes("batch"))); }
@@ -67,11 +48,20 @@ TEST_F(FailingCalls, AFailedWritebackFailsEveryLaterCall) {
   EXPECT_EQ(in_child(child), 0);
 }
 
-TEST_F(FailingCalls, AFailedReadFailsEveryLaterCall) {
+TEST_F(FailingCalls, AFailedReadFailsNoWriteOrSync) {
   const auto child = [&] {
     if (!fail_system_call(SYS_pread64, EIO)) return false;
-    file.make_resident(0, 5);
-    return does_every_call_fail();
+    return !file.read_at(0, buffer) && file.write_at(5, as_bytes("more")) && file.sync_data();
+  };
+  EXPECT_EQ(in_child(child), 0);
+}
+
+TEST_F(FailingCalls, ASyncFailsOnExt4IfItsJournalIsAborted) {
+  struct statfs about{};
+  ASSERT_EQ(::fstatfs(file.descriptor(), &about), 0);
+  const auto child = [&] {
+    if (!file.sync_data() || !fail_system_call(SYS_fremovexattr, EROFS)) return false;
+    return file.sync_data().has_value() == (about.f_type != EXT4_SUPER_MAGIC);
   };
   EXPECT_EQ(in_child(child), 0);
 }
@@ -79,13 +69,14 @@ TEST_F(FailingCalls, AFailedReadFailsEveryLaterCall) {
 TEST_F(FailingCalls, OptionalCallsMayBeForbidden) {
   for (const unsigned refusal : {EPERM, ENOSYS}) {
     const auto child = [&] {
-      for (const unsigned call : {SYS_sync_file_range, SYS_syncfs, SYS_preadv2, SYS_pwritev2}) {
+      for (const unsigned call :
+           {SYS_sync_file_range, SYS_syncfs, SYS_preadv2, SYS_pwritev2, SYS_fallocate, SYS_fremovexattr}) {
         if (!fail_system_call(call, refusal)) return false;
       }
       file.start_writeback(0, 5);
       static_cast<void>(file.read_resident(0, buffer));
       return file.check_earlier_writes() && file.write_durably(5, as_bytes("more")) && file.read_at(0, buffer) &&
-             !file.is_file_system_sync_useful(10'000);
+             file.reserve(0, 100) && !file.is_file_system_sync_useful(10'000);
     };
     EXPECT_EQ(in_child(child), 0) << refusal;
   }

@@ -7,6 +7,7 @@
 
 #include "rt/cache_hints.hpp"
 #include "rt_asio/socket.hpp"
+#include "rt_asio/tests/failing_calls.hpp"
 #include "rt_asio/tests/support.hpp"
 
 namespace moldau::rt_asio {
@@ -175,6 +176,31 @@ TEST(Transport, LeavesEvictedPagesToAWorker) {
       EXPECT_TRUE(got == content);
     }
   });
+}
+
+TEST(Transport, CopiesAFileRangeIfSendfileIsRefused) {
+  temporary_directory where;
+  std::string content(3'000'000, '\0');
+  for (std::size_t i = 0; i < content.size(); ++i) content[i] = static_cast<char>('a' + i * 7 % 23);
+  const auto send_file = [&] {
+    std::string got;
+    run_on_host(1, [&](host& h) -> rt::task<void> {
+      auto p = co_await make_pair(h.core(0));
+      std::shared_ptr<rt::file> source = *h.core(0).files().open(where / "data", rt::open_mode::create);
+      if (!source->write_at(0, as_bytes(content))) co_return;
+      rt::gate running;
+      running.spawn([](rt::connection& to, rt::file_range range) -> rt::task<void> {
+        std::vector<rt::chunk> chunks{std::move(range)};
+        if (!co_await to.write(std::move(chunks))) to.close();
+      }(*p.server, {.source = source, .position = 3, .size_bytes = content.size() - 3}));
+      got = co_await read_text(*p.client, content.size() - 3);
+      co_await running.drained();
+    });
+    return got == content.substr(3);
+  };
+  for (const unsigned refusal : {EPERM, ENOSYS, EINVAL}) {
+    EXPECT_EQ(in_child([&] { return fail_system_call(SYS_sendfile, refusal) && send_file(); }), 0) << refusal;
+  }
 }
 
 TEST(Transport, GathersMemoryAndFileRangesInOrder) {

@@ -136,7 +136,8 @@ rt::task<void> sync_group::journal_round(std::vector<member*> logs) {
   bool has_write_waiters = false;
   for (member* log : logs) {
     log->rounds_.begin_journal_round();
-    log->queued_bytes_ = 0;
+    MOLDAU_ASSERT(log->unsynced_bytes() == log->queued_bytes_);
+    log->syncing_ = log->take_queued();
     log->begin_journal_write(writes);
     has_write_waiters |= log->has_write_waiters();
   }
@@ -160,6 +161,7 @@ rt::task<void> sync_group::journal_round(std::vector<member*> logs) {
   if (!done) fail(done.error());
   if (!failure_ && !were_writes_ended) end_writes();
   end_timing(begun);
+  count_synced(logs);
   if (journal_metrics_ != nullptr) {
     journal_metrics_->writes->add(logs.size());
     journal_metrics_->written_bytes->add(record_bytes);

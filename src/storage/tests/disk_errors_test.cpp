@@ -4,7 +4,6 @@
 #include <memory>
 #include <optional>
 #include <string>
-#include <variant>
 
 #include "storage/tests/journal_rig.hpp"
 
@@ -44,35 +43,90 @@ class FailedRead : public ::testing::Test, public journal_rig {
   result<read_result> read_batch() {
     return simulator.run(host, at(0).read({.from = offset(0), .upper_bound = offset(1), .may_hold_memory = false}));
   }
+  /// Also checks that the directory goes on, and that this log and another still take writes.
   template <typename T>
-  void expect_failed_directory(const result<T>& outcome) {
-    ASSERT_FALSE(outcome);
-    EXPECT_EQ(outcome.error().code, errc::kafka_storage_error);
-    EXPECT_TRUE(simulator.run_until([this] { return has_failed; }, std::chrono::seconds(1)));
+  void expect_damaged_log(const result<T>& outcome) {
+    EXPECT_FALSE(outcome);
+    EXPECT_TRUE(at(0).is_damaged());
+    EXPECT_FALSE(at(1).is_damaged());
+    for (const int p : {0, 1}) append(p, "more");
+    EXPECT_FALSE(has_failed);
+  }
+  void roll_first_log() {
+    simulator.run(host, [](log& one) -> rt::task<void> {
+      one.roll();
+      EXPECT_TRUE(co_await one.flush());
+    }(at(0)));
+    append(0, "next");
+    at(0).set_high_watermark(at(0).log_end());
   }
 };
 
-TEST_F(FailedRead, BehindABatchsHeaderFailsTheDirectory) {
+TEST_F(FailedRead, BehindABatchsHeaderDamagesOnlyItsLog) {
   spoil_second_page();
-  expect_failed_directory(read_batch());
+  const auto outcome = read_batch();
+  expect_damaged_log(outcome);
+  EXPECT_EQ(outcome.error().code, errc::corrupt_message);
+  EXPECT_TRUE(simulator.logs().contains("broker", "restore the file from a backup"));
 }
 
-TEST_F(FailedRead, InASearchByTimeFailsTheDirectory) {
+TEST_F(FailedRead, InASearchByTimeDamagesOnlyItsLog) {
   spoil_second_page();
-  expect_failed_directory(simulator.run(host, at(0).offset_for_timestamp(0)));
+  expect_damaged_log(simulator.run(host, at(0).offset_for_timestamp(0)));
 }
 
-TEST_F(FailedRead, InASearchForTheLargestTimestampFailsTheDirectory) {
+TEST_F(FailedRead, InASearchForTheLargestTimestampDamagesOnlyItsLog) {
   spoil_second_page();
-  expect_failed_directory(simulator.run(host, at(0).offset_of_max_timestamp()));
+  expect_damaged_log(simulator.run(host, at(0).offset_of_max_timestamp()));
 }
 
-TEST_F(FailedRead, OfAReturnedRangeIsNotClearedByARetry) {
-  const auto range = std::get<rt::file_range>(read_batch().value().chunks.at(0));
+TEST_F(FailedRead, InACompactionIsDamage) {
+  roll_first_log();
   spoil_second_page();
-  range.source->make_resident(range.position, range.size_bytes);
-  host.disk().set_unreadable(std::nullopt);
-  expect_failed_directory(read_batch());
+  const auto outcome = simulator.run(host, at(0).compact({.first_dirty = offset(0), .first_uncleanable = offset(1)}));
+  ASSERT_FALSE(outcome);
+  EXPECT_EQ(outcome.error().code, errc::corrupt_message);
+}
+
+TEST_F(FailedRead, OfAnOldSegmentsTimesStopsNeitherRetentionNorTheDirectory) {
+  roll_first_log();
+  ASSERT_TRUE(simulator.run(host, manager->stop(1)));
+  restart(sim::power_cut::keep_all());
+  host.disk().set_unreadable({{.path_prefix = first_segment(0)}});
+  EXPECT_EQ(simulator.run(host, at(0).apply_retention()), 0U);
+  expect_damaged_log(simulator.run(host, at(0).offset_for_timestamp(0)));
+}
+
+TEST_F(FailedRead, IsDiscardedWithItsSegmentWithoutAnotherRead) {
+  roll_first_log();
+  spoil_second_page();
+  ASSERT_FALSE(read_batch());
+  ASSERT_TRUE(simulator.run(host, at(0).discard_damaged()));
+  EXPECT_EQ(at(0).log_end(), offset(0));
+  EXPECT_FALSE(at(0).is_damaged());
+}
+
+TEST_F(FailedRead, OfAThirdLogFailsTheDirectory) {
+  for (const int p : {1, 2}) append(p, "record");
+  host.disk().set_unreadable({{.path_prefix = "/data/t-", .path_suffix = ".log"}});
+  for (const int p : {0, 0, 1, 1, 2}) {
+    EXPECT_FALSE(has_failed);
+    const auto outcome =
+        simulator.run(host, at(p).read({.from = offset(0), .upper_bound = offset(1), .may_hold_memory = false}));
+    ASSERT_FALSE(outcome);
+    EXPECT_EQ(outcome.error().code, p == 2 ? errc::kafka_storage_error : errc::corrupt_message);
+    simulator.run_for(std::chrono::seconds(1));
+  }
+  EXPECT_TRUE(has_failed);
+}
+
+TEST(FailedReadOutsideAManager, FailsTheDirectoryAsTheMetadataNeeds) {
+  log_rig rig;
+  ASSERT_TRUE(rig.open());
+  ASSERT_TRUE(rig.append_synced(one_record("record")));
+  rig.host.disk().set_unreadable({{.path_prefix = "/data", .path_suffix = ".log"}});
+  EXPECT_FALSE(rig.read_bytes({.from = offset(0), .upper_bound = offset(1), .may_hold_memory = false}));
+  EXPECT_TRUE(rig.failure);
 }
 
 TEST_F(FailedRead, OfACheckpointFailsTheStart) {

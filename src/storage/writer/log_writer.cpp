@@ -57,11 +57,12 @@ void log_writer::change_state(write_state from, write_state to) {
 
 // Writes
 
-void log_writer::begin_write() {
+void log_writer::begin_write(bool defers_writeback) {
   change_state(write_state::idle, write_state::writing);
   MOLDAU_ASSERT(write_.writes.empty() && written_.reached() <= queued_end_);
   std::swap(queue_, write_.writes);
   write_.end = queued_end_;
+  write_.defers_writeback = defers_writeback;
   if (std::exchange(are_epochs_changed_, false)) write_.epochs = uses_.epochs.encode();
   plan_marker_change();
 }
@@ -198,7 +199,7 @@ bool log_writer::prepare_for_journal() {
 }
 
 void log_writer::begin_journal_write(std::vector<journal_write>& into) {
-  begin_write();
+  begin_write(false);
   change_state(write_state::writing, write_state::writing_for_journal);
   write_.is_journaled = true;
   // Journal rule 3: a log's earlier bytes, and its leader epochs, are durable before an entry follows them.

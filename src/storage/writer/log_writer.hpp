@@ -81,6 +81,7 @@ class log_writer final : private sync_group::member {
   [[nodiscard]] offset synced_end() const { return synced_.reached(); }
   /// Everything below is synced in the segments, and needs no journal.
   [[nodiscard]] offset segments_synced_end() const { return segments_synced_end_; }
+  using sync_group::member::unsynced_bytes;
   [[nodiscard]] const marker_state& marker() const { return marker_; }
 
   [[nodiscard]] offset_gate::awaiter await_written(offset end) { return written_.wait(end); }
@@ -119,7 +120,7 @@ class log_writer final : private sync_group::member {
   enum class write_state : std::uint8_t { idle, writing, writing_for_journal, awaiting_journal };
 
   // sync_group::member
-  void begin_write() override;
+  void begin_write(bool defers_writeback) override;
   result<void> write() override;
   void end_write() override;
   void begin_sync(bool and_taken) override;

@@ -106,7 +106,7 @@ result<void> write_job::run(rt::file_system& files, const std::string& directory
     if (until == from) continue;
     MOLDAU_TRY(file->write_at(from, parts));
     // With `write_while_syncing`, many small writes share one sync.
-    if (!storage.write_while_syncing) start_writeback(*file, from, until, is_journaled);
+    if (!storage.write_while_syncing && !defers_writeback) start_writeback(*file, from, until, is_journaled);
   }
   return {};
 }

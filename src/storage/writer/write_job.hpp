@@ -39,6 +39,8 @@ struct write_job {
   std::optional<journal_marker> marker_to_remove;
   /// The same bytes go to the journal, so the segment's sync comes much later.
   bool is_journaled = false;
+  /// The job starts no writeback, which would lengthen a running sync.
+  bool defers_writeback = false;
   /// The log's end once the job has run.
   offset end{0};
 

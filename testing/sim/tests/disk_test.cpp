@@ -2,6 +2,7 @@
 
 #include <set>
 
+#include "rt/cache_hints.hpp"
 #include "testing/sim/simulator.hpp"
 
 namespace moldau::testing::sim {
@@ -297,6 +298,29 @@ TEST_F(DiskTest, SparseFilesTakeNoSpace) {
   ASSERT_TRUE(f->truncate(1ULL << 33U));
   EXPECT_EQ(a.disk().image().allocated(), 0U);
   EXPECT_EQ(f->write_at(1ULL << 60U, as_bytes("x")).error().code, errc::io_error);
+}
+
+TEST_F(DiskTest, ASyncWaitsForTheQueueAndForLaterWritebacksOfItsFile) {
+  a.disk().faults().bytes_per_second = 1000;
+  const auto first = *files().open("/first", rt::open_mode::create);
+  const auto second = *files().open("/second", rt::open_mode::create);
+  const auto write_back = [](rt::file& to, std::uint64_t position) {
+    EXPECT_TRUE(to.write_at(position, as_bytes(std::string(1000, 'x'))));
+    dynamic_cast<rt::cache_hints&>(to).start_writeback(position, 1000);
+  };
+  write_back(*first, 0);
+  write_back(*second, 0);
+  bool is_synced = false;
+  a.core().run_on_worker([&] { EXPECT_TRUE(second->sync_data()); }, [&] { is_synced = true; });
+  s.run_for(std::chrono::milliseconds(1500));
+  EXPECT_EQ(rt::host_disks::of(a.core()).pending_file_calls().size(), 1U);
+  write_back(*second, 1000);
+  write_back(*first, 1000);
+  s.run_for(std::chrono::milliseconds(1400));
+  EXPECT_FALSE(is_synced);
+  s.run_for(std::chrono::milliseconds(200));
+  EXPECT_TRUE(is_synced);
+  EXPECT_NEAR(static_cast<double>(a.disk().backlog_bytes()), 900, 5);
 }
 
 TEST_F(DiskTest, AJobOnAHungDirectoryCompletesWhenTheHangEnds) {

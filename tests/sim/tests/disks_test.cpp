@@ -137,6 +137,33 @@ TEST_F(ThreeNodes, StalledAcknowledgementsAreReportedThoughNoCallHangs) {
   EXPECT_TRUE(world_.logs().contains("broker-1", "are no longer stalled"));
 }
 
+TEST_F(ThreeNodes, ADiskThatKeepsWritingIsReportedAsSlowAndNeverHangs) {
+  for (const bool are_acks_synced : {true, false}) {
+    SCOPED_TRACE(are_acks_synced);
+    if (are_acks_synced) {
+      start("");
+      create("t");
+    } else {
+      brokers_->reconfigure(0, "log.flush.ack=false\n");
+      brokers_->at(0).restart();
+      expect_all_in_sync();
+    }
+    brokers_->live(2s);
+    const auto problems = [&] { return brokers_->at(0).node()->directories().status(0).problems; };
+    disk(0).faults().bytes_per_second = 1000;
+    operator_->perform(operator_->write("t", "key", std::string(70'000, 'v'), 1000));
+    ASSERT_TRUE(brokers_->live_until([&] { return !problems().empty(); }, 7s));
+    for (int second = 0; second < 50; ++second) {
+      ASSERT_THAT(problems(), ::testing::ElementsAre(HasSubstr(are_acks_synced ? "are stalled" : "is slow")));
+      brokers_->live(1s);
+      ASSERT_TRUE(brokers_->at(0).ready());
+    }
+    disk(0).faults().bytes_per_second = 0;
+    EXPECT_TRUE(brokers_->live_until([&] { return problems().empty(); }, 15s));
+  }
+  EXPECT_FALSE(world_.logs().contains("broker-1", "hangs"));
+}
+
 TEST_F(ThreeNodes, TheOnlyControllerWaitsForItsHungDisk) {
   brokers_.emplace(world_, 1, "min.insync.replicas=1\n", found_);
   operator_.emplace(world_, *brokers_, found_);
@@ -260,15 +287,20 @@ TEST_F(SeveralDisks, AFailedReplayOfTheJournalIsNotRetried) {
   expect_all_in_sync();
 }
 
-TEST_F(SeveralDisks, AnUnreadablePageMovesTheLeader) {
+TEST_F(SeveralDisks, AnUnreadablePageCostsOnlyItsReplicaWhichIsFetchedAgain) {
   disk(0).set_unreadable({{.path_prefix = "/disk-a/t-0/", .path_suffix = ".log", .from = 4096, .to = 8192}});
   broker::node& node = *brokers_->at(0).node();
   const topic_id_partition id = brokers_->find_replica(0, "t", partition_id(0))->id();
   const unsigned core = node.logs().logs().at(id).core;
   const storage::read_options first_batch{.from = offset(0), .upper_bound = offset(1), .may_hold_memory = false};
   EXPECT_FALSE(world_.run(brokers_->at(0).host(), node.logs().find(core, id)->read(first_batch), core));
-  EXPECT_TRUE(brokers_->live_until([&] { return state().leader == broker_id(2); }, 1s));
+  EXPECT_TRUE(brokers_->live_until([&] { return state().leader == broker_id(2); }, 5s));
   EXPECT_EQ(state("other").leader, broker_id(1));
+  ASSERT_TRUE(brokers_->live_until([&] { return world_.logs().contains("broker-1", "is fetched again"); }, 5s));
+  // The new file lies on other sectors.
+  disk(0).set_unreadable(std::nullopt);
+  EXPECT_EQ(node.directories().failed_count(), 0U);
+  expect_all_in_sync();
 }
 
 TEST_F(SeveralDisks, AHungDiskLosesItsLeadersWhileTheNodeServesTheOthers) {

@@ -1,0 +1,85 @@
+#pragma once
+
+#include <atomic>
+#include <chrono>
+#include <cstdint>
+#include <functional>
+#include <list>
+
+#include "rt/task.hpp"
+#include "rt/world.hpp"
+
+namespace moldau::storage {
+
+/// The writers that wait for one directory's limits, on all cores.
+struct waiting_writers {
+  std::atomic<int> now = 0;
+  std::atomic<std::uint64_t> ever = 0;
+};
+
+/// Limits the bytes that the logs of one core and directory have taken, but not yet made durable.
+///
+/// The limit is what the disk syncs in `backlog_time`, at the best rate of the last few rounds. Each core measures its
+/// own rounds, so the cores' limits add up to the disk's. Without a recent round it is a small floor, from which a fast
+/// disk raises it within a round or two.
+///
+/// Writers ask before they append, and wait in the order of their arrival. The last one may exceed the limit by its own
+/// size. They wait only for syncs, which need neither the memory for requests nor another node.
+///
+/// Lives on one core.
+class unsynced_limit {
+ public:
+  /// This much of each log doesn't count, so a quiet partition never waits. It costs the disk about as much as the
+  /// log's sync does in any case.
+  static constexpr std::uint64_t free_bytes_per_log = 64U << 10U;
+
+  unsynced_limit(rt::world& world, rt::duration backlog_time);
+  unsynced_limit(const unsynced_limit&) = delete;
+  unsynced_limit& operator=(const unsynced_limit&) = delete;
+
+  /// `into` outlives this object.
+  void count_writers_in(waiting_writers& into) { writers_ = &into; }
+  /// Adds 1 to `into` from when the limit is reached until a little after the last wait.
+  void count_overload_in(std::atomic<int>& into);
+
+  [[nodiscard]] std::uint64_t limit_bytes() const;
+  /// Whether a write has to call `await_turn`, if its log would then have that many unsynced bytes.
+  [[nodiscard]] bool must_wait(std::uint64_t log_bytes) const;
+  /// Whether a burst is approaching the limit. The running sync should then end soon, since that may raise it.
+  [[nodiscard]] bool needs_measurement() const;
+  /// Append without suspending after it, or the next writer takes the same room. `gives_up` is asked twice a second,
+  /// and false is returned if it has ended the wait.
+  [[nodiscard]] rt::task<bool> await_turn(std::function<bool()> gives_up = {});
+
+  /// One log's unsynced bytes have changed.
+  void update_log(std::uint64_t bytes_before, std::uint64_t bytes_now);
+  /// A round has synced `bytes`, the oldest of which were taken at `since`. Writers are resumed inside the call.
+  void end_round(std::uint64_t bytes, rt::time_point since);
+  /// Ends all waits for good, because the directory has failed. Writers are resumed inside the call.
+  void lift();
+
+ private:
+  struct waiter;
+
+  [[nodiscard]] bool is_reached() const;
+  void admit_waiters();
+  void set_overloaded(bool is_overloaded);
+
+  rt::world& world_;
+  const rt::duration backlog_time_;
+  const std::uint64_t floor_bytes_;
+  std::uint64_t counted_bytes_ = 0;
+  /// The best limits that the rounds of this period and the last one have earned. A period lasts `backlog_time_`.
+  std::uint64_t earned_bytes_ = 0;
+  std::uint64_t earned_before_bytes_ = 0;
+  rt::time_point period_start_{};
+
+  std::list<waiter*> waiters_;
+  bool is_lifted_ = false;
+  bool is_overloaded_ = false;
+  rt::time_point last_reached_{};
+  waiting_writers* writers_ = nullptr;
+  std::atomic<int>* overloads_ = nullptr;
+};
+
+}  // namespace moldau::storage
