@@ -24,6 +24,7 @@ class holding_sink final : public result_sink {
 
   bool wants_text() const override { return to_.wants_text(); }
   bool takes_equal_names() const override { return to_.takes_equal_names(); }
+  void note_origins(std::span<const column_origin> columns) override { to_.note_origins(columns); }
 
   result<void> begin(const std::vector<std::string>& names) override {
     names_ = names;

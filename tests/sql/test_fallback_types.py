@@ -63,10 +63,11 @@ class FallbackTypes(SqlTest):
             SELECT min(created) FROM kept;
             INSERT INTO kept FROM events WHERE id = 1; UPDATE kept SET id = 9 WHERE created > '2020-01-31 04:30';
             SELECT created FROM kept WHERE id = 9;
+            DELETE FROM kept WHERE created < now() AND id <> 9; SELECT min(created) FROM kept;
             CREATE MACRO old(age) AS TABLE SELECT max(created) FROM events WHERE created < now() - age;
             FROM old(INTERVAL 1 DAY);
             SELECT a FROM (PIVOT events ON kind IN ('a') USING max(created) GROUP BY kind)"""),
-            [(LATE,)] * 8,
+            [(LATE,)] * 9,
         )
         self.assertEqual(
             self.rows("PIVOT (FROM events WHERE created > '2020-01-31 04:30') ON kind USING sum(id) GROUP BY kind"),

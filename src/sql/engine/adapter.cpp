@@ -103,6 +103,21 @@ std::string statement_adapter::adapt_macro(const std::string& text) {
   return syntax_.print_query(changed);
 }
 
+/// An `UPDATE` or `DELETE` doesn't bind while its `WHERE` compares text with a time. The same operands as in a macro
+/// help.
+std::string statement_adapter::adapt_condition(const std::string& text) {
+  constexpr std::string_view select = "SELECT ";
+  int depth = 0;
+  for (const std::string_view token : tokenize(connection_, text)) {
+    depth += token == "(" ? 1 : token == ")" ? -1 : 0;
+    if (depth != 0 || !is_one_of(token, {"where"})) continue;
+    const auto end = static_cast<std::size_t>(token.data() - text.data()) + token.size();
+    return fmt::format("{} {}", text.substr(0, end),
+                       adapt_macro(std::string(select) + text.substr(end)).substr(select.size()));
+  }
+  return text;
+}
+
 /// DuckDB gives no syntax tree for `COPY`, `CREATE` or `PIVOT`, so their queries are found among the tokens.
 std::string statement_adapter::adapt_parts(const std::string& text,
                                            const std::function<std::string(const std::string&)>& adapt_part) {
@@ -153,8 +168,9 @@ std::string statement_adapter::adapt(const std::string& text, const plan_request
     case DUCKDB_V2_STATEMENT_TYPE_DELETE:
     case DUCKDB_V2_STATEMENT_TYPE_MERGE_INTO: {
       // The plan finds the rows with a query.
-      const std::string plan = planner_.explain(text, request).value_or(text);
-      const std::string adapted = plan == text ? plan : adapt_parts(plan, [&](const std::string& part) {
+      const auto plan = planner_.explain(text, request);
+      if (!plan) return adapt_condition(text);
+      const std::string adapted = adapt_parts(*plan, [&](const std::string& part) {
         return adapt_query(part, {.marks_casts = false}, nullptr).value_or(part);
       });
       return adapted == plan ? text : adapted;

@@ -28,6 +28,7 @@ class statement_adapter {
                                                        result_sink* sink);
   [[nodiscard]] std::string adapt_view(const std::string& text);
   [[nodiscard]] std::string adapt_macro(const std::string& text);
+  [[nodiscard]] std::string adapt_condition(const std::string& text);
   [[nodiscard]] std::string adapt_parts(const std::string& text,
                                         const std::function<std::string(const std::string&)>& adapt_part);
   [[nodiscard]] std::string print(const std::string& text, const bound_plan& plan);
