@@ -85,6 +85,42 @@ class planning_catalog final : public sql::catalog {
   sql::catalog& topics_;
 };
 
+/// `query` has the inputs' tables and the clock's marker. The result lacks its `omitted` columns.
+plan plan_columns(sql::engine& engine, const sql_syntax& syntax, const std::string& query,
+                  std::vector<bound_input> inputs, std::span<const std::string> names, const std::vector<bool>& omitted,
+                  const std::string& time_zone) {
+  plan out{.time_zone = time_zone};
+  sql::unique_names unique;
+  std::vector<std::size_t> places;
+  for (std::size_t i = 0; i < names.size(); ++i) {
+    if (omitted[i]) continue;
+    out.columns.push_back({unique.add(names[i])});
+    places.push_back(i + 1);
+  }
+  const std::string chosen =
+      places.size() == names.size() ? query : fmt::format("SELECT #{} FROM ({})", fmt::join(places, ", #"), query);
+
+  graph nodes(engine);
+  const syntax_tree bound = syntax.parse_query(explain_query(chosen, inputs, time_zone));
+  const std::vector<planned_node> planned = nodes.finish(translator(syntax, nodes, inputs, time_zone).translate(bound));
+  const planned_node& last = planned.back();
+  if (last.origin == node_origin::lookup) refuse("read only lookup()", "join it with a topic, or use latest()");
+  if (last.types.size() != places.size()) throw std::invalid_argument("it has other columns than the query");
+
+  for (bound_input& input : inputs) out.inputs.push_back(std::move(input.input));
+  for (std::size_t i = 0; i < places.size(); ++i) out.columns[i].type = last.types[i];
+  choose_key(last, out);
+  for (const planned_node& one : planned) {
+    out.uses_clock |= one.kind == node_kind::clock;
+    if (!one.description.empty()) out.explanation.push_back(one.description);
+  }
+  if (out.key == key_kind::row_id)
+    out.explanation.push_back(
+        fmt::format("result: keeps each row's digest{}", last.grows ? "; it grows for ever" : ""));
+  out.operators = write_nodes({planned.begin(), planned.end()});
+  return out;
+}
+
 plan make_plan(sql::catalog& topics, const std::string& text, const std::string& time_zone,
                const warning_handler& warn) {
   planning_catalog tables(topics);
@@ -97,7 +133,10 @@ plan make_plan(sql::catalog& topics, const std::string& text, const std::string&
   std::vector<bound_input> inputs = bind_inputs(syntax, topics, query);
   if (inputs.empty()) refuse("do without a topic", "name one after FROM");
   // This reports a mistake in the user's own words, and gives the names that an ad-hoc query would have.
-  const auto described = value_or_throw(engine->fetch_texts("DESCRIBE " + value_or_throw(engine->rewrite(text))));
+  auto described = engine->fetch_texts("DESCRIBE\n" + value_or_throw(engine->rewrite(text)));
+  std::vector<std::string> names;
+  for (const auto& row : value_or_throw(std::move(described))) names.push_back(row.at(0));
+  std::vector<bool> omitted = find_record_columns(query, inputs, names);
   for (const std::string& warning : warnings) warn(warning);
 
   // The rules for text and JSON print the query anew. The inputs' own names keep `lookup` and `latest` apart meanwhile.
@@ -108,29 +147,14 @@ plan make_plan(sql::catalog& topics, const std::string& text, const std::string&
   for (bound_input& input : inputs) input = tables.inputs.at(input.input.request.name);
   replace_clock(syntax, query, clock_marker);
 
-  graph nodes(*engine);
-  const syntax_tree bound = syntax.parse_query(explain_query(syntax.print_query(query), inputs, time_zone));
-  const std::vector<planned_node> planned = nodes.finish(translator(syntax, nodes, inputs, time_zone).translate(bound));
-  const planned_node& last = planned.back();
-  if (last.origin == node_origin::lookup) refuse("read only lookup()", "join it with a topic, or use latest()");
-
-  if (last.types.size() != described.size()) throw std::invalid_argument("it has other columns than the query");
-
-  plan out{.time_zone = time_zone};
-  for (bound_input& input : inputs) out.inputs.push_back(std::move(input.input));
-  sql::unique_names names;
-  for (std::size_t i = 0; i < described.size(); ++i)
-    out.columns.push_back({names.add(described[i].at(0)), last.types.at(i)});
-  choose_key(last, out);
-  for (const planned_node& one : planned) {
-    out.uses_clock |= one.kind == node_kind::clock;
-    if (!one.description.empty()) out.explanation.push_back(one.description);
-  }
-  if (out.key == key_kind::row_id)
-    out.explanation.push_back(
-        fmt::format("result: keeps each row's digest{}", last.grows ? "; it grows for ever" : ""));
-  out.operators = write_nodes({planned.begin(), planned.end()});
-  return out;
+  const std::string marked = syntax.print_query(query);
+  plan out = plan_columns(*engine, syntax, marked, inputs, names, omitted, time_zone);
+  // The `_key` of a star stays if the view then gets a key.
+  const auto key = static_cast<std::size_t>(std::ranges::find(names, "_key") - names.begin());
+  if (out.key != key_kind::row_id || key == names.size() || !omitted[key]) return out;
+  omitted[key] = false;
+  plan keyed = plan_columns(*engine, syntax, marked, inputs, names, omitted, time_zone);
+  return keyed.key == key_kind::columns ? keyed : out;
 }
 
 }  // namespace

@@ -70,6 +70,21 @@ TEST(Dataflow, TheClockRaisesAnAlertAndFreesState) {
   EXPECT_EQ(view.stored->entries.size(), 3U);
 }
 
+TEST(Dataflow, ComparesWithTheClockInsideOfExpressions) {
+  checked_view view(
+      "SELECT a, count(*) FILTER (t > now() - INTERVAL 1 HOUR) AS recent, max(t) < now() - INTERVAL 10 MINUTE AS down "
+      "FROM e WHERE a < 3 OR t >= now() GROUP BY a");
+  EXPECT_EQ(view.planned.explanation.at(0), "key: a");
+  std::vector<memory_record> records = {record("e", "", {{"a", whole(1)}, {"t", start_us}}),
+                                        record("e", "", {{"a", whole(2)}}),
+                                        record("e", "", {{"a", whole(3)}, {"t", start_us + 20 * minute_us}})};
+  for (int i = 0; i < 8; ++i) {
+    view.step(std::exchange(records, {}), start_us + i * 10 * minute_us).value();
+    ASSERT_EQ(view.rows(), view.expected_rows()) << i;
+  }
+  EXPECT_THAT(view.rows(), ElementsAre(R"({"a":1,"recent":0,"down":true})", R"({"a":2,"recent":0,"down":null})"));
+}
+
 TEST(Dataflow, RowsReturnWhenTheBoundStepsBack) {
   const std::int64_t autumn_us = start_us + 210 * 24 * hour_us;
   const std::tuple<const char*, const char*, std::int64_t, int> cases[] = {{"1 MONTH", "UTC", start_us, 28},

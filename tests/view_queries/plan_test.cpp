@@ -18,8 +18,8 @@ TEST(ViewPlan, RefusesByNameWhatCannotStayRight) {
       {"SELECT a, random() FROM e", "random()"},
       {"SELECT age(t) FROM e", "age()"},
       {"SELECT a, now() FROM e", "now() here"},
-      {"SELECT a FROM e WHERE a = 1 OR t > now()", "now() here"},
-      {"SELECT count(*) FILTER (t > now()) FROM e", "now() here"},
+      {"SELECT a FROM e WHERE date_diff('day', t, now()) > 1", "one side of a comparison"},
+      {"SELECT max(now() - t) FROM e", "now() here"},
       {"SELECT a FROM e WHERE t > TRY(now())", "TRY"},
       {"SELECT a, last(s) FROM e GROUP BY a", "last() without an order"},
       {"SELECT lag(s) OVER (PARTITION BY a) FROM e", "lag() over a window without an order"},
@@ -60,6 +60,28 @@ TEST(ViewPlan, TakesTheKeyFromTheQuery) {
   };
   for (const auto& [query, line] : keys)
     EXPECT_THAT(plan_query(query).value().explanation.at(0), testing::StartsWith(line)) << query;
+}
+
+TEST(ViewPlan, AStarSelectsTheFieldsAndACapturedTableKeepsItsPrimaryKey) {
+  const auto describe = [](const std::string& query, bool is_captured) {
+    memory_topics topics;
+    const sql::column id = topics.columns[0];
+    topics.columns = {{"_offset"}, {"_key"}, id, topics.columns[1], {"_headers"}, {"_value"}};
+    if (is_captured) {
+      topics.columns[1] = {.name = "_key", .kind = sql::type_kind::structure, .children = {id}};
+      topics.columns.push_back({"_operation"});
+    }
+    const plan planned = plan_view(topics, query, "UTC").value();
+    std::string text;
+    for (const view_column& column : planned.columns) text += column.name + " ";
+    return text + planned.explanation.at(0).substr(0, 9);
+  };
+  EXPECT_EQ(describe("SELECT * FROM e WHERE _offset <> ''", false), "a b key: none");
+  EXPECT_EQ(describe("SELECT * FROM (SELECT _offset, a FROM e)", false), "_offset a key: none");
+  EXPECT_EQ(describe("FROM latest('o')", false), "_key a b key: _key");
+  EXPECT_EQ(describe("FROM latest('o')", true), "a b key: a");
+  EXPECT_EQ(describe("SELECT * FROM latest('o') o LEFT JOIN latest('u') u ON o.b = u.a", true), "a b a_1 b_1 key: a");
+  EXPECT_EQ(describe("SELECT b FROM latest('o')", true), "b key: _id,");
 }
 
 TEST(ViewPlan, SaysWhichStateGrowsForEver) {

@@ -94,7 +94,7 @@ class random_views {
         return choose({"a", "s", "a, s", "b % 2 AS k", "f", "time_bucket(INTERVAL 30 MINUTE, t) AS k"});
       case 'P':
         return choose({"a > 0", "b <> 1", "(s LIKE '%x%' OR a IS NULL)", "d BETWEEN -1 AND 4", "f <= 0.5",
-                       "a IN (1, 2, 3)", "true", "(<C>)", "(<C>)"});
+                       "a IN (1, 2, 3)", "(a = 1 OR t > now() - INTERVAL 1 HOUR)", "true", "(<C>)", "(<C>)"});
       case 'C':
         return choose({"t > now() - INTERVAL 1 HOUR", "t <= now() - INTERVAL 30 MINUTE",
                        "now() < t + INTERVAL 40 MINUTE", "t BETWEEN ago(INTERVAL 2 HOUR) AND current_timestamp",
@@ -123,6 +123,8 @@ class random_views {
                        "arg_min(upper(s), s)",
                        "bool_or(b > 2)",
                        "count_if(b > 0)",
+                       "count(*) FILTER (now() - t < INTERVAL 50 MINUTE)",
+                       "CASE WHEN max(t) < now() - INTERVAL 20 MINUTE THEN 'down' ELSE 'up' END",
                        "median(b)",
                        "quantile_disc(d, 0.9)",
                        "list(b ORDER BY b)",

@@ -107,6 +107,31 @@ std::string input_table_name(std::size_t index) {
   return fmt::format("moldau_table_{}", index);
 }
 
+std::vector<bool> find_record_columns(const syntax_tree& query, std::span<const bound_input> inputs,
+                                      std::span<const std::string> names) {
+  std::set<std::string> wanted;
+  std::ignore = has_object(query, [&](const syntax_tree& part) {
+    for (const syntax_tree& item : part.value("select_list", syntax_tree::array())) {
+      wanted.insert(sql::fold_case(text_of(item, "alias")));
+      if (item.contains("column_names")) wanted.insert(sql::fold_case(item["column_names"].back().get<std::string>()));
+    }
+    return false;
+  });
+  // Another view's columns are all its own.
+  for (const bound_input& input : inputs) {
+    const std::vector<sql::column>& columns = input.table->columns();
+    if (std::ranges::count(columns, "_headers", &sql::column::name) > 0) continue;
+    for (const sql::column& column : columns) wanted.insert(column.name);
+  }
+  std::vector<bool> out;
+  for (const std::string& name : names) {
+    out.push_back(!wanted.contains(name) &&
+                  is_any_of(name, {"_partition", "_offset", "_timestamp", "_key", "_operation", "_headers", "_value"}));
+  }
+  if (std::ranges::count(out, false) == 0) out.flip();
+  return out;
+}
+
 std::vector<bound_input> bind_inputs(const sql_syntax& syntax, sql::catalog& tables, syntax_tree& query) {
   input_binder binder(syntax, tables);
   binder.bind(query, {});

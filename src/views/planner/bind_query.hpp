@@ -1,6 +1,7 @@
 #pragma once
 
 #include <memory>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -28,5 +29,10 @@ struct bound_input {
 
 /// Replaces each topic by its `input_table_name`.
 [[nodiscard]] std::vector<bound_input> bind_inputs(const sql_syntax& syntax, sql::catalog& tables, syntax_tree& query);
+
+/// For each of the result's columns: whether it describes the input's record, like `_offset`, and only a star selects
+/// it. A view leaves those out, unless it has no others.
+[[nodiscard]] std::vector<bool> find_record_columns(const syntax_tree& query, std::span<const bound_input> inputs,
+                                                    std::span<const std::string> names);
 
 }  // namespace moldau::views

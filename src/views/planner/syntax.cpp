@@ -147,8 +147,8 @@ std::string sql_syntax::print_expression(const syntax_tree& expression) const {
   if (const auto index = column_index(expression)) return print_column(*index);
   if (uses_clock(expression)) {
     refuse("use now() here",
-           "compare it with a row's time in WHERE or HAVING, joined to other conditions by AND, as in _timestamp > "
-           "now() - INTERVAL 1 HOUR");
+           "put it on one side of a comparison, and the row's time on the other, as in _timestamp > now() - INTERVAL 1 "
+           "HOUR");
   }
   syntax_tree query = empty_query_;
   (query["select_list"][0] = expression)["alias"] = "";

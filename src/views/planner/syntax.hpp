@@ -51,6 +51,9 @@ inline constexpr std::string_view clock_marker = "CAST(lower('moldau_clock') AS 
   return has_object(tree, is_clock);
 }
 
+/// Whether it compares an expression of `now()` with one of the row, or the age `now() - t` with a constant.
+[[nodiscard]] bool is_clock_comparison(const syntax_tree& expression);
+
 /// Parses and prints with DuckDB.
 class sql_syntax {
  public:

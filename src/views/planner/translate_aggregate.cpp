@@ -104,6 +104,7 @@ node_id translator::add_groups(node_id input, const syntax_tree& select, const t
       return false;
     });
   }
+  input = add_clock_columns(input, {&keys, &calls, &groupings});
   const auto sets = select.at("group_sets").get<std::vector<column_list>>();
   if (groupings.empty() && (sets.empty() || (sets.size() == 1 && sets[0].size() == keys.size())))
     return add_aggregate(input, keys, calls);

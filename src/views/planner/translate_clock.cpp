@@ -13,15 +13,18 @@ struct known_comparison {
   comparison_kind kind;
   /// With its operands swapped.
   comparison_kind mirrored;
+  std::string_view negated_type;
 };
 
 constexpr std::array<known_comparison, 6> known_comparisons = {{
-    {"COMPARE_LESSTHAN", comparison_kind::less, comparison_kind::greater},
-    {"COMPARE_LESSTHANOREQUALTO", comparison_kind::less_or_equal, comparison_kind::greater_or_equal},
-    {"COMPARE_GREATERTHAN", comparison_kind::greater, comparison_kind::less},
-    {"COMPARE_GREATERTHANOREQUALTO", comparison_kind::greater_or_equal, comparison_kind::less_or_equal},
-    {"COMPARE_EQUAL", comparison_kind::equal, comparison_kind::equal},
-    {"COMPARE_NOTEQUAL", comparison_kind::not_equal, comparison_kind::not_equal},
+    {"COMPARE_LESSTHAN", comparison_kind::less, comparison_kind::greater, "COMPARE_GREATERTHANOREQUALTO"},
+    {"COMPARE_LESSTHANOREQUALTO", comparison_kind::less_or_equal, comparison_kind::greater_or_equal,
+     "COMPARE_GREATERTHAN"},
+    {"COMPARE_GREATERTHAN", comparison_kind::greater, comparison_kind::less, "COMPARE_LESSTHANOREQUALTO"},
+    {"COMPARE_GREATERTHANOREQUALTO", comparison_kind::greater_or_equal, comparison_kind::less_or_equal,
+     "COMPARE_LESSTHAN"},
+    {"COMPARE_EQUAL", comparison_kind::equal, comparison_kind::equal, "COMPARE_NOTEQUAL"},
+    {"COMPARE_NOTEQUAL", comparison_kind::not_equal, comparison_kind::not_equal, "COMPARE_EQUAL"},
 }};
 
 comparison_kind mirror_comparison(comparison_kind kind) {
@@ -76,14 +79,61 @@ const syntax_tree& unwrap_interval(const syntax_tree& expression) {
 
 }  // namespace
 
+bool is_clock_comparison(const syntax_tree& expression) {
+  if (std::ranges::count(known_comparisons, text_of(expression, "type"), &known_comparison::type) == 0) return false;
+  const bool is_left = uses_clock(expression.at("left"));
+  if (is_left == uses_clock(expression.at("right"))) return false;
+  const syntax_tree& moving = unwrap_interval(expression.at(is_left ? "left" : "right"));
+  return used_columns(moving).empty() || (function_name(moving) == "-" && is_clock(arguments_of(moving).at(0)));
+}
+
+node_id translator::add_clock_columns(node_id input, std::initializer_list<std::vector<syntax_tree>*> expressions) {
+  std::map<std::string, std::size_t> columns;
+  for (std::vector<syntax_tree>* const list : expressions) {
+    for (syntax_tree& expression : *list) {
+      visit_objects(expression, [&](syntax_tree& part) {
+        if (!is_clock_comparison(part)) return true;
+        const auto [known, is_new] = columns.try_emplace(part.dump(), nodes_.width(input));
+        if (is_new) input = add_clock_column(input, part);
+        const syntax_tree alias = part.at("alias");
+        (part = make_column(known->second))["alias"] = alias;
+        return false;
+      });
+    }
+  }
+  return input;
+}
+
+/// At any time, each row is in one of three branches: the comparison holds, it doesn't, or its outcome is null.
+node_id translator::add_clock_column(node_id input, const syntax_tree& comparison) {
+  syntax_tree negated = comparison;
+  negated["type"] =
+      std::ranges::find(known_comparisons, text_of(comparison, "type"), &known_comparison::type)->negated_type;
+  // Whether the outcome is null doesn't depend on the time.
+  syntax_tree at_any_time = comparison;
+  visit_objects(at_any_time, [&](syntax_tree& part) {
+    if (is_clock(part)) part = syntax_.parse_expression("TIMESTAMPTZ '2000-01-01 00:00:00+00'");
+    return true;
+  });
+  const auto add_outcome = [&](node_id rows, const char* outcome, const std::string& condition = {}) {
+    std::vector<term> terms;
+    for (std::size_t i = 0; i < nodes_.width(input); ++i) terms.push_back(column_term(i));
+    terms.push_back({outcome});
+    return nodes_.add_map(rows, terms, {.condition = condition});
+  };
+  const node_id id = nodes_.add_union(
+      {add_outcome(add_clock(input, comparison), "true"), add_outcome(add_clock(input, negated), "false"),
+       add_outcome(input, "NULL::BOOLEAN", syntax_.print_expression(at_any_time) + " IS NULL")});
+  nodes_[id].unique_keys = nodes_[input].unique_keys;
+  return id;
+}
+
 node_id translator::add_clock(node_id input, syntax_tree condition) {
   const auto known = std::ranges::find(known_comparisons, text_of(condition, "type"), &known_comparison::type);
-  // Printing refuses any other use of the clock.
-  if (known == known_comparisons.end()) std::ignore = syntax_.print_expression(condition);
   comparison_kind comparison = known->kind;
   syntax_tree& time = condition["left"];
   syntax_tree& bound = condition["right"];
-  if (uses_clock(time) && (used_columns(time).empty() || !uses_clock(bound))) {
+  if (uses_clock(time)) {
     std::swap(time, bound);
     comparison = mirror_comparison(comparison);
   }
@@ -97,6 +147,7 @@ node_id translator::add_clock(node_id input, syntax_tree condition) {
       time = operands[1];
     }
   }
+  // Printing refuses any other use of the clock.
   if (!used_columns(bound).empty()) std::ignore = syntax_.print_expression(bound);
 
   const node_id timed = nodes_.add_keyed(input, {make_term(time)}, column_range(0, nodes_.width(input)));

@@ -93,18 +93,27 @@ node_id translator::translate_set_operation(const syntax_tree& query) {
 }
 
 node_id translator::add_filter(node_id input, const std::vector<syntax_tree>& conjuncts) {
-  std::string condition;
-  for (const syntax_tree& conjunct : conjuncts) {
-    if (!uses_clock(conjunct)) condition += (condition.empty() ? "" : " AND ") + syntax_.print_expression(conjunct);
-  }
-  if (!condition.empty()) {
+  const std::size_t width = nodes_.width(input);
+  const auto keep_rows = [&](const std::vector<syntax_tree>& conditions) {
+    if (conditions.empty()) return;
     std::vector<term> columns;
-    for (std::size_t i = 0; i < nodes_.width(input); ++i) columns.push_back(column_term(i));
-    input = nodes_.add_map(input, columns, {.condition = condition});
-  }
+    for (std::size_t i = 0; i < width; ++i) columns.push_back(column_term(i));
+    std::string text;
+    for (const syntax_tree& one : conditions) text += (text.empty() ? "" : " AND ") + syntax_.print_expression(one);
+    input = nodes_.add_map(input, columns, {.condition = text});
+  };
+  std::vector<syntax_tree> plain;
+  std::vector<syntax_tree> timed;
   for (const syntax_tree& conjunct : conjuncts) {
-    if (uses_clock(conjunct)) input = add_clock(input, conjunct);
+    if (!is_clock_comparison(conjunct)) (uses_clock(conjunct) ? timed : plain).push_back(conjunct);
   }
+  // The clock stores fewer rows after the other conditions.
+  keep_rows(plain);
+  for (const syntax_tree& conjunct : conjuncts) {
+    if (is_clock_comparison(conjunct)) input = add_clock(input, conjunct);
+  }
+  input = add_clock_columns(input, {&timed});
+  keep_rows(timed);
   return input;
 }
 
@@ -149,6 +158,7 @@ node_id translator::translate_select(const syntax_tree& select, const rank_limit
   };
   if (!select.at("group_sets").empty() || has([&](const syntax_tree& part) { return syntax_.is_aggregate(part); }))
     rows = add_groups(rows, select, from, items);
+  rows = add_clock_columns(rows, {&items});
   const bool has_unnest = has(is_unnest);
   if (has(is_window)) rows = add_windows(rows, items, distinct || limit != nullptr ? rank_limits{} : limits);
   rows = nodes_.add_map(rows, make_terms(items), {.has_unnest = has_unnest});

@@ -25,7 +25,52 @@ std::optional<std::size_t> find_input(const syntax_tree& table, std::size_t inpu
   return std::nullopt;
 }
 
+std::optional<std::size_t> find_column(const std::vector<sql::column>& columns, std::string_view name) {
+  const auto found = std::ranges::find(columns, name, &sql::column::name);
+  return found == columns.end() ? std::nullopt : std::optional(static_cast<std::size_t>(found - columns.begin()));
+}
+
+/// The columns of a captured table's primary key, if the view uses all of them.
+column_list find_primary_key(const bound_input& input, const std::set<std::size_t>& used) {
+  const std::vector<sql::column>& columns = input.table->columns();
+  const auto key = find_column(columns, "_key");
+  if (input.input.mode == input_mode::records || !key || !find_column(columns, "_operation") ||
+      columns[*key].kind != sql::type_kind::structure)
+    return {};
+  column_list fields;
+  for (const sql::column& part : columns[*key].children) {
+    const auto field = find_column(columns, part.name);
+    if (!field || !used.contains(*field) || sql::type_text(columns[*field]) != sql::type_text(part)) return {};
+    fields.push_back(*field);
+  }
+  return fields;
+}
+
 }  // namespace
+
+/// A transform may have changed the row but not the record's key. So each row is checked, or two could share a key.
+node_id translator::add_primary_key(node_id rows, const bound_input& input, const column_list& fields) {
+  const std::vector<sql::column>& columns = input.table->columns();
+  const column_list& read = input.input.columns;
+  const auto place = [&](std::size_t column) {
+    return static_cast<std::size_t>(std::ranges::find(read, column) - read.begin());
+  };
+  const std::string key = print_column(place(find_column(columns, "_key").value()));
+  column_list unique;
+  std::string check = "CASE";
+  for (const std::size_t field : fields) {
+    const std::string& name = columns[field].name;
+    const std::string message =
+        fmt::format("the row's {0} differs from that of the record's key; select _key.{0} instead", name);
+    check += fmt::format(" WHEN {}.{} IS DISTINCT FROM {} THEN error({})", key, sql::quote_name(name),
+                         print_column(unique.emplace_back(place(field))), sql::quote_text(message));
+  }
+  std::vector<term> terms;
+  for (std::size_t i = 0; i < read.size(); ++i) terms.push_back(column_term(i));
+  const node_id checked = nodes_.add_map(rows, terms, {.condition = check + " ELSE true END"});
+  nodes_[checked].unique_keys.insert(nodes_[checked].unique_keys.begin(), std::move(unique));
+  return checked;
+}
 
 node_id translator::translate(const syntax_tree& query) {
   add_inputs(query);
@@ -50,6 +95,8 @@ void translator::add_inputs(const syntax_tree& query) {
   });
   for (std::size_t i = 0; i < inputs_.size(); ++i) {
     view_input& input = inputs_[i].input;
+    const column_list primary_key = find_primary_key(inputs_[i], used[i]);
+    if (!primary_key.empty()) used[i].insert(find_column(inputs_[i].table->columns(), "_key").value());
     input.columns.assign(used[i].begin(), used[i].end());
     if (input.columns.empty()) input.columns.push_back(0);
     planned_node& made = nodes_[input_nodes_.emplace_back(nodes_.add(node_kind::input, {}))];
@@ -68,6 +115,7 @@ void translator::add_inputs(const syntax_tree& query) {
       made.description = fmt::format("{}('{}'): keeps an entry for each key, also after its deletion",
                                      input.mode == input_mode::latest ? "latest" : "lookup", input.request.name);
     }
+    if (!primary_key.empty()) input_nodes_.back() = add_primary_key(input_nodes_.back(), inputs_[i], primary_key);
   }
 }
 

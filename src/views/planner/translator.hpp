@@ -42,6 +42,7 @@ class translator {
  private:
   // Tables.
   void add_inputs(const syntax_tree& query);
+  [[nodiscard]] node_id add_primary_key(node_id rows, const bound_input& input, const column_list& fields);
   [[nodiscard]] table_scope translate_table(const syntax_tree& table, const syntax_tree& condition = {});
   [[nodiscard]] table_scope translate_named_table(const syntax_tree& table);
   /// Replaces the scope's names by `make_column`, and drops the alias.
@@ -56,6 +57,9 @@ class translator {
   [[nodiscard]] node_id translate_select(const syntax_tree& select, const rank_limits& limits);
   [[nodiscard]] node_id add_filter(node_id input, const std::vector<syntax_tree>& conjuncts);
   [[nodiscard]] node_id add_clock(node_id input, syntax_tree condition);
+  /// Replaces each comparison with `now()` in the expressions by a further column, which has its outcome.
+  [[nodiscard]] node_id add_clock_columns(node_id input, std::initializer_list<std::vector<syntax_tree>*> expressions);
+  [[nodiscard]] node_id add_clock_column(node_id input, const syntax_tree& comparison);
 
   // Aggregates. Both replace the `items` by expressions over the result.
   [[nodiscard]] node_id add_groups(node_id input, const syntax_tree& select, const table_scope& scope,
