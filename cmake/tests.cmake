@@ -13,7 +13,7 @@ set(MOLDAU_FOLDER_PARTS
     "src/(connect|data)|connectors|tests/connect=connect"
     "src/(schema|records|registry)|tests/registry=registry"
     "src/(console|operations)|tests/console=console"
-    "src/(cli|manifest|sql|views)|tests/(cli|sql|views)=cli"
+    "src/(cli|manifest|sql|views)|tests/(cli|sql|views|view_queries)=cli"
     "tools|bench=tools"
     "tests/packaging=packaging"
     "tests/upgrade=upgrade")

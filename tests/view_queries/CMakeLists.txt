@@ -4,7 +4,7 @@ add_executable(view_queries_tests ${sources})
 target_link_libraries(view_queries_tests PRIVATE moldau_views moldau_client_factory GTest::gmock GTest::gtest_main)
 moldau_test_code(view_queries_tests PRECOMPILED)
 moldau_group_sources(view_queries_tests)
-set(common KIND unit PART cli SLOW NEEDS sql_engine)
+set(common KIND unit SLOW NEEDS sql_engine)
 moldau_test(views.queries ${common} COMMAND view_queries_tests --gtest_brief=1)
 moldau_test(views.many_queries ${common} COMMAND view_queries_tests --gtest_filter=SeededViews.Equal*
             ENVIRONMENT MOLDAU_VIEW_QUERIES=1000 TIMEOUT 3600)

@@ -106,7 +106,7 @@ std::string statement_adapter::adapt_macro(const std::string& text) {
 /// An `UPDATE` or `DELETE` doesn't bind while its `WHERE` compares text with a time. The same operands as in a macro
 /// help.
 std::string statement_adapter::adapt_condition(const std::string& text) {
-  constexpr std::string_view select = "SELECT ";
+  constexpr std::string_view select = "SELECT 1 WHERE ";
   int depth = 0;
   for (const std::string_view token : tokenize(connection_, text)) {
     depth += token == "(" ? 1 : token == ")" ? -1 : 0;
