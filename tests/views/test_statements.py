@@ -89,3 +89,12 @@ class Statements(ViewTest):
                                   ("CREATE MATERIALIZED VIEW v AS SELECT * FROM t EMIT CHANGES", "leave out EMIT CHANGES"),
                                   ("CREATE MATERIALIZED VIEW v SELECT 1", "should look like")]:
             self.assertIn(advice, self.refusal(statement))
+
+    def test_unknown_properties_are_refused_by_name(self):
+        for properties, parts in [("kafka_topic = 'zz', PARTITIONS = 3, value_format = 'AVRO'",
+                                   ["'kafka_topic'", "the view's name", "'PARTITIONS'", "one partition", "as JSON"]),
+                                  ("'retention.ms' = '1000'", ["no property 'retention.ms'", "alter the topic"]),
+                                  ("'errors.tolerence' = 'all'", ["did you mean 'errors.tolerance'?"])]:
+            message = self.refusal(f"CREATE MATERIALIZED VIEW odd WITH ({properties}) AS SELECT n FROM plain")
+            for part in parts:
+                self.assertIn(part, message)

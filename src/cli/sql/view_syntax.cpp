@@ -3,10 +3,12 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <array>
 #include <cctype>
 #include <initializer_list>
 #include <optional>
 
+#include "base/nearest.hpp"
 #include "sql/names.hpp"
 
 namespace moldau::cli {
@@ -90,6 +92,37 @@ bool take_view_properties(sql_words& words, view_statement& to) {
   return words.take({")"});
 }
 
+/// Connect accepts any property, so a mistyped one would have no effect.
+result<void> check_view_property(const std::string& name, const std::string& view) {
+  static constexpr auto known = std::to_array<std::string_view>(
+      {"errors.tolerance", "errors.deadletterqueue.topic.name", "view.time.zone", "view.key.type", "view.value.type",
+       "view.sample.all", "view.state.max.bytes", "view.cache.bytes", "view.step.max.rows", "view.group.max.rows",
+       "http.read.timeout.ms", "max.retries", "retries.wait.ms"});
+  static constexpr auto prefixes =
+      std::to_array<std::string_view>({"schema.registry.", "basic.auth.", "bearer.auth.", "producer.override.",
+                                       "consumer.override.", "admin.override."});
+  if (std::ranges::count(known, name) > 0 ||
+      std::ranges::any_of(prefixes, [&](std::string_view prefix) { return name.starts_with(prefix); })) {
+    return {};
+  }
+  // The worker refuses these, with its reasons.
+  if (name == "transforms" || name.ends_with(".converter") || name.starts_with("topic.creation.")) return {};
+  const std::string folded = sql::fold_case(name);
+  std::string advice = "the guide to materialized views lists the properties";
+  if (folded == "kafka_topic") {
+    advice = fmt::format("a view's topic has the view's name, here '{}'", view);
+  } else if (folded == "partitions") {
+    advice = "a view's topic has one partition";
+  } else if (folded == "format" || folded == "key_format" || folded == "value_format") {
+    advice = "a view writes its keys and values as JSON";
+  } else if (folded == "replicas" || folded == "retention_ms" || folded.starts_with("retention.")) {
+    advice = "a view creates its topic with the brokers' defaults; alter the topic afterwards";
+  } else if (const std::string_view meant = base::nearest(folded, known); !meant.empty()) {
+    advice = fmt::format("did you mean '{}'?", meant);
+  }
+  return fail(errc::invalid_request, fmt::format("a view has no property '{}'; {}", name, advice));
+}
+
 }  // namespace
 
 bool is_view_statement(std::string_view text) {
@@ -118,6 +151,12 @@ result<view_statement> parse_view_statement(std::string_view text) {
       (out.replaces && out.is_conditional)) {
     return refuse("CREATE [OR REPLACE] MATERIALIZED VIEW name [WITH ('property' = 'value')] AS SELECT ...");
   }
+  std::string mistakes;
+  for (const auto& [name, value] : out.properties) {
+    if (const auto checked = check_view_property(name, out.name); !checked)
+      mistakes.append(mistakes.empty() ? "" : "\n  ").append(checked.error().message);
+  }
+  if (!mistakes.empty()) return fail(errc::invalid_request, std::move(mistakes));
   out.query = words.rest();
   return out;
 }

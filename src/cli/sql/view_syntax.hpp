@@ -26,7 +26,7 @@ struct view_statement {
 };
 
 [[nodiscard]] bool is_view_statement(std::string_view text);
-/// Errors: `invalid_request`, with the statement's grammar.
+/// Errors: `invalid_request`, with the statement's grammar or its unknown properties.
 [[nodiscard]] result<view_statement> parse_view_statement(std::string_view text);
 
 /// Adds our spelling to the error of a statement that has ksqlDB's.
