@@ -98,3 +98,14 @@ class Statements(ViewTest):
             message = self.refusal(f"CREATE MATERIALIZED VIEW odd WITH ({properties}) AS SELECT n FROM plain")
             for part in parts:
                 self.assertIn(part, message)
+
+    def test_a_replacement_keeps_the_time_zone_unless_the_session_sets_one(self):
+        self.send("zoned", [row(t="2027-01-04T23:30:00Z", v=1), row(t="2027-01-04T10:30:00Z", v=2)])
+        query = "SELECT t::TIMESTAMPTZ::DATE AS d, sum(v) AS v FROM zoned GROUP BY ALL"
+        self.create("daily", query, "SET TimeZone = 'Europe/Prague'; CREATE")
+        self.create("daily", query, "CREATE OR REPLACE", "WITH ('errors.tolerance' = 'all')")
+        self.assertEqual(self.current("daily"), [("2027-01-04", 2), ("2027-01-05", 1)])
+        explained = self.rows("EXPLAIN MATERIALIZED VIEW daily")[0][0]
+        self.assertIn(f"query: {query}\ntime zone: Europe/Prague\n", explained)
+        self.create("daily", query, "SET TimeZone = 'UTC'; CREATE OR REPLACE")
+        self.assertEqual(self.current("daily"), [("2027-01-04", 3)])

@@ -49,8 +49,10 @@ class sql_runner {
       if (!session_) MOLDAU_TRY(open_session());
       MOLDAU_TRY_ASSIGN(const auto texts, session_->split(script));
       if (texts.empty() && !is_shell_) return fail(errc::invalid_argument, "there is no statement to run");
-      for (const std::string& text : texts)
+      for (const std::string& text : texts) {
         MOLDAU_TRY(translate_ksql(text, run_statement(text, &text == &texts.back(), stop)));
+        has_time_zone_ |= sets_time_zone(text);
+      }
       if (!is_shell_ && texts.size() == 1 && sql::fold_case(texts[0]).starts_with("create") &&
           !is_view_statement(texts[0]))
         io::note(
@@ -142,7 +144,7 @@ class sql_runner {
   }
 
   result<void> run_statement(const std::string& text, bool is_last, const std::stop_token& stop) {
-    const view_session views{in_, arguments_, reading_, *session_, printer_, stop};
+    const view_session views{in_, arguments_, reading_, *session_, printer_, stop, has_time_zone_};
     if (is_view_statement(text)) return run_view_statement(views, text);
     MOLDAU_TRY_ASSIGN(const sql::statement statement, session_->parse(text, stop));
     if (arguments_.follows && is_last && (statement.is_query || !is_shell_)) return follow_query(views, text);
@@ -161,6 +163,7 @@ class sql_runner {
   const context& in_;
   const sql_arguments& arguments_;
   bool is_shell_ = false;
+  bool has_time_zone_ = false;
   sql::read_options reading_;
   sql::write_options into_;
   sql_printer printer_;

@@ -76,9 +76,22 @@ class view_commands {
     return with_.printer.finish();
   }
 
+  /// A replacement from another session must not change the rows through that session's defaults.
+  void keep_settings(const views::view_query& before, views::view_query& after) const {
+    const views::view_query defaults{.text = {}};
+    if (!with_.has_time_zone && after.time_zone == defaults.time_zone) after.time_zone = before.time_zone;
+    // Another query may read other topics.
+    if (after.text != before.text) return;
+    if (after.key_type == defaults.key_type) after.key_type = before.key_type;
+    if (after.value_type == defaults.value_type) after.value_type = before.value_type;
+    after.samples_all |= before.samples_all;
+  }
+
   /// Plans the statement's query as the worker will, and completes the connector's configuration.
-  result<views::definition> define(std::map<std::string, std::string>& config) {
+  result<views::definition> define(std::map<std::string, std::string>& config,
+                                   const std::optional<views::stored_view>& replaced) {
     MOLDAU_TRY_ASSIGN(views::view_query query, make_view_query(with_, statement_.query));
+    if (replaced) keep_settings(replaced->definition.query, query);
     const auto settle = [&](const char* property, std::string& value, std::string_view fallback) {
       if (config.contains(property)) value = config.at(property);
       if (value != fallback) config[property] = value;
@@ -109,16 +122,22 @@ class view_commands {
   }
 
   result<void> run_explain() {
-    std::optional<views::plan> plan;
-    if (statement_.query.empty()) {
-      MOLDAU_TRY_ASSIGN(const auto stored, read_stored(name_));
-      if (!stored) return fail(errc::invalid_request, fmt::format("there is no materialized view '{}'", name_));
-      plan = stored->definition.plan;
-    } else {
-      MOLDAU_TRY_ASSIGN(views::definition planned, define(statement_.properties));
-      plan = std::move(planned.plan);
+    std::optional<views::stored_view> stored;
+    if (statement_.query.empty() || statement_.replaces) {
+      MOLDAU_TRY_ASSIGN(stored, read_stored(name_));
     }
-    return print({"explain_value"}, {{fmt::format("{}", fmt::join(plan->explanation, "\n"))}});
+    if (!statement_.query.empty()) {
+      MOLDAU_TRY_ASSIGN(const views::definition planned, define(statement_.properties, stored));
+      return print_explanation(planned);
+    }
+    if (!stored) return fail(errc::invalid_request, fmt::format("there is no materialized view '{}'", name_));
+    return print_explanation(stored->definition);
+  }
+
+  result<void> print_explanation(const views::definition& view) const {
+    std::vector<std::string> lines = {"query: " + view.query.text, "time zone: " + view.query.time_zone};
+    lines.insert(lines.end(), view.plan.explanation.begin(), view.plan.explanation.end());
+    return print({"explain_value"}, {{fmt::format("{}", fmt::join(lines, "\n"))}});
   }
 
   result<void> run_create() {
@@ -134,8 +153,8 @@ class view_commands {
     }
     view_connector connector{.name = before ? before->name : name_, .config = statement_.properties};
     connector.config["name"] = connector.name;
-    MOLDAU_TRY_ASSIGN(const views::definition planned, define(connector.config));
     MOLDAU_TRY_ASSIGN(const auto stored, read_stored(name_));
+    MOLDAU_TRY_ASSIGN(const views::definition planned, define(connector.config, stored));
     MOLDAU_TRY_ASSIGN(const auto topic, views::describe_topic(admin_, name_));
     if (topic && !before && !stored) {
       return fail(

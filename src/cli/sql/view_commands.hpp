@@ -18,6 +18,8 @@ struct view_session {
   sql::session& session;
   sql_printer& printer;
   std::stop_token stop;
+  /// Whether an earlier statement has chosen the time zone, which may be the default one.
+  bool has_time_zone = false;
 };
 
 /// The query with the command's options and the session's time zone.

@@ -130,6 +130,13 @@ bool is_view_statement(std::string_view text) {
   return take_view_verb(words).has_value();
 }
 
+bool sets_time_zone(std::string_view text) {
+  sql_words words(text);
+  if (!words.take({"set"}) && !words.take({"reset"}) && !words.take({"pragma"})) return false;
+  if (!words.take({"global"})) words.take({"session"});
+  return words.take({"time", "zone"}) || sql::fold_case(words.take_unquoted()) == "timezone";
+}
+
 result<view_statement> parse_view_statement(std::string_view text) {
   using enum view_statement::verb;
   sql_words words(text);

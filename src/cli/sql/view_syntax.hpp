@@ -26,6 +26,8 @@ struct view_statement {
 };
 
 [[nodiscard]] bool is_view_statement(std::string_view text);
+/// Whether it is a `SET` or `RESET` of the time zone.
+[[nodiscard]] bool sets_time_zone(std::string_view text);
 /// Errors: `invalid_request`, with the statement's grammar or its unknown properties.
 [[nodiscard]] result<view_statement> parse_view_statement(std::string_view text);
 
