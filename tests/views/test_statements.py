@@ -109,3 +109,21 @@ class Statements(ViewTest):
         self.assertIn(f"query: {query}\ntime zone: Europe/Prague\n", explained)
         self.create("daily", query, "SET TimeZone = 'UTC'; CREATE OR REPLACE")
         self.assertEqual(self.current("daily"), [("2027-01-04", 3)])
+
+    def test_a_column_that_another_view_reads_is_never_lost_in_silence(self):
+        self.send("parts", [row(k="a", v=1), row(k="b", v=2)])
+        self.create("below", "SELECT max(v) AS most, k, sum(v) AS s FROM parts GROUP BY ALL")
+        self.create("above", "SELECT sum(s) AS t FROM below")
+        self.create("beside", "SELECT count(*) AS n FROM below")
+        renamed = "SELECT k, sum(v) AS total FROM parts GROUP BY ALL"
+        self.assertRegex(self.refusal(f"CREATE OR REPLACE MATERIALIZED VIEW below AS {renamed}"),
+                         "'above' reads the column \"?s\"? of 'below'")
+        self.create("below", "SELECT k, sum(v) AS s FROM parts GROUP BY ALL", "CREATE OR REPLACE")
+        config = self.worker.ask("GET", "/connectors/below/config").json
+        self.worker.ask("PUT", "/connectors/below/config", config | {"view.query": renamed})
+        self.assertIn("no longer has the column", self.wait_for_state("above", "FAILED"))
+        self.assertEqual(self.current("above"), [(3,)])
+        self.create("above", "SELECT sum(total) AS t FROM below", "CREATE OR REPLACE")
+        self.send("parts", [row(k="c", v=4)])
+        self.expect("above", [(7,)])
+        self.expect("beside", [(3,)])

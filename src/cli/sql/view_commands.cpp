@@ -164,10 +164,34 @@ class view_commands {
     MOLDAU_TRY_ASSIGN(const bool has_records, views::check_result_topic(admin_, name_, stored));
     const bool rebuilds = needs_rebuild(planned, stored, before, connector);
     if (rebuilds && has_records) MOLDAU_TRY(views::check_replacement(name_, stored->definition.plan, planned.plan));
+    if (rebuilds && stored) MOLDAU_TRY(check_readers(stored->definition.plan, planned.plan));
     const std::int64_t revision = stored ? stored->definition.revision + (rebuilds ? 1 : 0) : 0;
     if (revision > 0) connector.config["view.revision"] = std::to_string(revision);
     MOLDAU_TRY(connectors_.store(connector, !before));
     return wait_until_current(revision, planned.ends, before);
+  }
+
+  /// Refuses to remove a column that another view reads.
+  result<void> check_readers(const views::plan& before, const views::plan& after) {
+    const auto has_column = [](const views::plan& of, const std::string& name) {
+      return std::ranges::count(of.columns, name, &views::view_column::name) > 0;
+    };
+    MOLDAU_TRY_ASSIGN(const auto all, connectors_.list());
+    for (const auto& [other, connector] : all) {
+      if (other == name_) continue;
+      MOLDAU_TRY_ASSIGN(const auto reader, read_stored(other));
+      for (std::size_t i = 0; reader && i < reader->definition.inputs.size(); ++i) {
+        if (reader->definition.inputs[i].name != name_) continue;
+        for (const std::string& field : views::list_used_fields(reader->definition, i)) {
+          if (!has_column(before, field) || has_column(after, field)) continue;
+          return fail(errc::invalid_request,
+                      fmt::format("the view '{0}' reads the column {1} of '{2}', which the new query lacks; keep that "
+                                  "column until you have replaced '{0}', or drop '{0}' first",
+                                  other, sql::quote_name(field), name_));
+        }
+      }
+    }
+    return {};
   }
 
   /// A change of other properties keeps the state, which may remember records that retention has removed.

@@ -84,6 +84,22 @@ progress initial_progress(const definition& of) {
   return {.read = of.begins, .clock_us = of.created_ms * 1000, .caught_up_ms = of.created_ms};
 }
 
+std::vector<std::string> list_used_fields(const definition& of, std::size_t input) {
+  const sql::topic_layout& layout = *of.inputs.at(input).layout;
+  const std::vector<std::size_t>& used = of.plan.inputs.at(input).columns;
+  // A query that needs no column, such as a count, still gets the first one.
+  if (const std::string& first = layout.columns.front().name;
+      used.size() == 1 && used.front() == 0 && !sql::fold_case(of.query.text).contains(sql::fold_case(first)) &&
+      std::ranges::count(of.plan.columns, first, &view_column::name) == 0) {
+    return {};
+  }
+  std::vector<std::string> out;
+  for (const std::size_t index : used) {
+    if (layout.sources.at(index) == sql::column_source::field) out.push_back(layout.columns[index].field);
+  }
+  return out;
+}
+
 result<void> check_replacement(const std::string& view, const plan& before, const plan& after) {
   const std::string remedy = fmt::format(
       "give the new view another name, or first run DROP MATERIALIZED VIEW {} DELETE TOPIC", sql::quote_name(view));

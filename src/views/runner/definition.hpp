@@ -70,6 +70,9 @@ struct progress {
                                              std::int64_t now_ms, const std::stop_token& stop);
 [[nodiscard]] progress initial_progress(const definition& of);
 
+/// The records' fields that the query reads from the input with this index.
+[[nodiscard]] std::vector<std::string> list_used_fields(const definition& of, std::size_t input);
+
 /// Whether the new plan's rows can replace the old one's in the same topic. Errors: `invalid_request`, with the remedy.
 [[nodiscard]] result<void> check_replacement(const std::string& view, const plan& before, const plan& after);
 

@@ -5,6 +5,7 @@
 #include "data/change_event.hpp"
 #include "data/json.hpp"
 #include "data/logical_types.hpp"
+#include "records/view_header.hpp"
 
 namespace moldau::views {
 
@@ -59,6 +60,7 @@ result<void> step_decoder::add_record(const client::record_batch& batch, const r
                                       std::span<const std::size_t> inputs) {
   step_record& added = records_.emplace_back(step_record{.batch = &batch, .record = &record, .begin = changes_.size()});
   for (const std::size_t input : inputs) {
+    MOLDAU_TRY(check_view_columns(input, batch.partition(), record));
     auto done = add_change(input, batch.partition(), record);
     if (done) continue;
     if (done.error().code != errc::invalid_record) return done;
@@ -71,6 +73,28 @@ result<void> step_decoder::add_record(const client::record_batch& batch, const r
     row_indexes_.resize(changes_.size());
   }
   added.end = changes_.size();
+  return {};
+}
+
+result<void> step_decoder::check_view_columns(std::size_t input, partition_id partition, const record_view& record) {
+  const auto header = records::find_view_header(record.headers);
+  if (!header || *header == inputs_[input].view_header || !definition_.plan.inputs[input].request.is_plain_name)
+    return {};
+  const std::string& topic = definition_.inputs[input].name;
+  // Older records may be those of an earlier query, whose rows have been overwritten since.
+  const auto end = definition_.ends.find({topic, partition});
+  if (end != definition_.ends.end() && record.offset < end->second) return {};
+  if (const auto types = records::read_view_header(*header); types && types->name == topic) {
+    for (const std::string& field : list_used_fields(definition_, input)) {
+      bool is_found = false;
+      for (std::size_t i = 0; i < types->value.field_count(); ++i) is_found |= types->value.field_name(i) == field;
+      if (is_found) continue;
+      return fail(errc::invalid_request, fmt::format("the view '{}' has been replaced, and no longer has the column "
+                                                     "{}; change this query to use its new columns",
+                                                     topic, sql::quote_name(field)));
+    }
+  }
+  inputs_[input].view_header = *header;
   return {};
 }
 

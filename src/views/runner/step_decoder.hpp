@@ -33,7 +33,8 @@ class step_decoder {
   /// `of` must outlive the decoder.
   explicit step_decoder(const definition& of);
 
-  /// The results are valid until the next call, and as long as the batches. Errors: those of the registry.
+  /// The results are valid until the next call, and as long as the batches. Errors: those of the registry, and
+  /// `invalid_request` if an input view has lost a column.
   [[nodiscard]] result<void> decode(std::span<const client::record_batch> batches);
   [[nodiscard]] std::span<step_record> records() { return records_; }
   [[nodiscard]] std::span<const input_record> changes() const { return changes_; }
@@ -44,10 +45,14 @@ class step_decoder {
     records::reader keys;
     records::reader values;
     sql::row_batch encoded = {};
+    /// The last header that `check_view_columns` has accepted.
+    std::string view_header = {};
   };
 
   [[nodiscard]] result<void> add_record(const client::record_batch& batch, const record_view& record,
                                         std::span<const std::size_t> inputs);
+  /// Fails if the input is a view that has been replaced, and now lacks a column that the query reads.
+  [[nodiscard]] result<void> check_view_columns(std::size_t input, partition_id partition, const record_view& record);
   [[nodiscard]] result<void> add_change(std::size_t input, partition_id partition, const record_view& record);
   [[nodiscard]] result<std::string_view> read_key(std::size_t input, const record_view& record);
 
