@@ -156,3 +156,42 @@ class Inputs(ViewTest):
         self.rewrite_progress("future", version=2)
         self.resume("future")
         self.assertIn("a later release", self.wait_for_state("future", "FAILED"))
+
+    def test_a_value_beyond_the_sampled_types_rebuilds_the_view(self):
+        self.send("loose", [row(k="a", n=10, late=None, place={"city": "x"})])
+        self.create("tight", "SELECT k, sum(n) AS n, count(late) AS late, max(place) AS place FROM loose GROUP BY ALL")
+        self.create("on_top", "SELECT sum(n) AS n FROM tight")
+        self.send("loose", [row(k="a", n=0.5)])
+        self.expect("tight", [("a", 10.5, 0, {"city": "x"})])
+        self.send("loose", [row(k="a", n=0.25, late=9, place={"city": "y", "zip": 1})])
+        self.expect("tight", [("a", 10.75, 1, {"city": "y", "zip": 1})])
+        self.expect("on_top", [(10.75,)])
+        self.send("loose", [row(k="a", late="text")])
+        self.assertIn("another kind of value", self.wait_for_state("tight", "FAILED"))
+
+    def test_a_rebuild_that_would_lose_records_is_left_to_the_user(self):
+        self.send("aging", [row(n=1), row(n=2)])
+        query = "SELECT sum(n) AS n FROM aging"
+        self.create("aged", query)
+        admin = self.admin()
+        for done in admin.delete_records([TopicPartition("aging", 0, 1)]).values():
+            done.result()
+        self.pause("aged")
+        # A sample has only the records at both ends.
+        self.send("aging", [row(n=0)] * 4100 + [row(n=0.5)] + [row(n=0)] * 4100)
+        self.resume("aged")
+        message = self.wait_for_state("aged", "FAILED")
+        self.assertRegex(message, "retention has removed records of 'aging'.*the same CREATE OR REPLACE")
+        self.assertNotRegex(message, "sample-all|skip")
+        self.assertEqual(self.current("aged"), [(3,)])
+        self.create("aged", query, "CREATE OR REPLACE")
+        self.assertEqual(self.current("aged"), [(2.5,)])
+
+    def test_a_view_without_a_key_names_the_way_to_wider_types(self):
+        self.send("flow", [row(n=1)])
+        self.create("copied", "SELECT n FROM flow")
+        self.send("flow", [row(n=1.5)])
+        self.assertRegex(self.wait_for_state("copied", "FAILED"), "DELETE TOPIC, and create the view again WITH")
+        self.sql("DROP MATERIALIZED VIEW copied DELETE TOPIC")
+        self.create("copied", "SELECT n FROM flow", options="WITH ('view.sample.all' = 'true')")
+        self.assertEqual([value["n"] for _, value in self.changes("copied")], [1, 1.5])

@@ -42,6 +42,9 @@ class follow_output final : public views::destination {
 
   result<void> check_skipping(const views::bad_record& bad) const override {
     if (with_.arguments.skips_bad_records) return {};
+    if (bad.is_misfit)
+      return fail(errc::invalid_record,
+                  bad.message + "\n  start the query again with --sample-all, so that its types include this record");
     return fail(errc::invalid_record, bad.message + "\n  --skip-bad-records skips such records");
   }
 

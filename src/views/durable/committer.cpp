@@ -148,6 +148,7 @@ result<void> committer::write(std::vector<result_change> changes) {
 
 result<void> committer::check_skipping(const bad_record& bad) const {
   if (in_.options.skips_bad_records || !in_.options.dead_letter_topic.empty()) return {};
+  if (bad.is_misfit) return fail(misfit_code, bad.message);
   return fail(errc::invalid_record, bad.message +
                                         "\n  the view's property errors.tolerance=all skips such records, and "
                                         "errors.deadletterqueue.topic.name also keeps them");

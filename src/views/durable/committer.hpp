@@ -9,6 +9,9 @@
 
 namespace moldau::views {
 
+/// The committer stops the loop with this code at a value that doesn't fit its column. The message has no remedy yet.
+inline constexpr errc misfit_code = errc::unsupported_for_message_format;
+
 /// The prefix of the operators' keys in the changelog.
 [[nodiscard]] std::string operator_prefix(std::uint32_t generation);
 [[nodiscard]] error taken_over_error();

@@ -21,6 +21,30 @@ std::string make_view_header(const std::string& name, const plan& of, std::span<
   return records::write_view_header(types);
 }
 
+std::size_t count_json_parts(const sql::column& of) {
+  std::size_t out = of.kind == sql::type_kind::json ? 1 : 0;
+  for (const sql::column& child : of.children) out += count_json_parts(child);
+  return out;
+}
+
+/// The change of the columns that a query reads. `mixed` means that values of different kinds have made one JSON.
+enum class type_change : std::uint8_t { none, wider, mixed };
+
+type_change compare_types(const definition& before, const definition& after) {
+  type_change out = type_change::none;
+  for (std::size_t i = 0; i < std::min(before.inputs.size(), after.inputs.size()); ++i) {
+    const std::vector<sql::column>& columns = after.inputs[i].layout->columns;
+    for (const std::size_t index : before.plan.inputs[i].columns) {
+      const sql::column& was = before.inputs[i].layout->columns.at(index);
+      const auto now = std::ranges::find(columns, was.name, &sql::column::name);
+      if (now == columns.end() || sql::type_text(*now) == sql::type_text(was)) continue;
+      if (count_json_parts(*now) > count_json_parts(was)) return type_change::mixed;
+      out = type_change::wider;
+    }
+  }
+  return out;
+}
+
 class view_start {
  public:
   view_start(const durable_options& options, client::admin admin)
@@ -30,11 +54,14 @@ class view_start {
         reads_({.consumer = options.loop.consumer, .registry = options.registry, .on_warning = options.warn},
                options.loop.stop) {}
 
+  /// After a `run` that has succeeded: whether the view must run again, to be built with wider types.
+  [[nodiscard]] bool needs_rebuild() const { return needs_rebuild_; }
+
   result<void> run() {
     MOLDAU_TRY_ASSIGN(const auto existing, describe_topic(admin_, state_topic_));
     if (!existing) {
       // A view that is refused leaves no topic behind.
-      MOLDAU_TRY(define());
+      MOLDAU_TRY(define(false));
       MOLDAU_TRY(check_result_topic(admin_, options_.name, std::nullopt));
     }
     MOLDAU_TRY_ASSIGN(const auto state_topic, ensure_topic({.name = state_topic_,
@@ -47,8 +74,8 @@ class view_start {
     MOLDAU_TRY_ASSIGN(auto stored,
                       read_stored_view(reads_, admin_, options_.name, client::isolation::read_uncommitted));
     if (stored && stored->progress.owner != options_.owner) MOLDAU_TRY(claim(producer, stored->progress));
-    const bool is_new =
-        !stored || stored->definition.query != options_.query || stored->definition.revision < options_.revision;
+    const bool is_new = std::exchange(needs_rebuild_, false) || !stored || stored->definition.query != options_.query ||
+                        stored->definition.revision < options_.revision;
     if (is_new) {
       MOLDAU_TRY_ASSIGN(stored, create(stored));
     }
@@ -70,21 +97,82 @@ class view_start {
     auto done = run_view_loop(view, start, operators, output, admin_, options_.loop);
     // A new start restores a damaged database, but would read the same damaged batch or row again.
     if (!done && done.error().code == errc::corrupt_message && store.status()) done.error().code = errc::malformed;
+    if (!done && done.error().code == misfit_code) return widen_types(view, done.error().message);
     MOLDAU_TRY(done);
     return output.finish();
   }
 
  private:
-  result<void> define() {
+  result<void> define(bool samples_all) {
     if (defined_) return {};
     sql::read_options reading = reads_.options();
     reading.on_progress = [this](std::uint64_t, std::uint64_t) { report("the view is inferring its inputs' columns"); };
-    MOLDAU_TRY_ASSIGN(definition made, define_view(std::move(reading), admin_, options_.query, options_.loop.wall_ms(),
-                                                   options_.loop.stop));
+    view_query query = options_.query;
+    query.samples_all |= samples_all;
+    MOLDAU_TRY_ASSIGN(definition made,
+                      define_view(std::move(reading), admin_, query, options_.loop.wall_ms(), options_.loop.stop));
+    made.query = options_.query;
     made.revision = options_.revision;
     // The first run then uses exactly what later runs read.
     MOLDAU_TRY_ASSIGN(defined_, read_definition(write_definition(made), options_.registry));
     return check_topic_names(*defined_);
+  }
+
+  /// Prepares a rebuild with types that fit all records, if that loses nothing. Otherwise it fails with the remedy.
+  result<void> widen_types(const definition& view, const std::string& cause) {
+    const auto stop = [&](const std::string& remedy) { return fail(errc::invalid_record, cause + "\n  " + remedy); };
+    const std::string skipping = "if the record is wrong, the view's property errors.tolerance=all skips it";
+    defined_.reset();
+    if (const auto done = define(true); !done) {
+      if (done.error().code != errc::invalid_request) return done;
+      return stop(
+          fmt::format("the query fails with types that include this record: {}\n  replace the view with a query for "
+                      "those types; {}",
+                      done.error().message, skipping));
+    }
+    const type_change change = compare_types(view, *defined_);
+    if (change == type_change::none) return stop("no other type was found for it; " + skipping);
+    MOLDAU_TRY_ASSIGN(const auto stored,
+                      read_stored_view(reads_, admin_, options_.name, client::isolation::read_uncommitted));
+    MOLDAU_TRY_ASSIGN(const bool has_records, check_result_topic(admin_, options_.name, stored));
+    const bool is_replaceable = !has_records || check_replacement(options_.name, view.plan, defined_->plan);
+    const std::string remedy = is_replaceable
+                                   ? "run the same CREATE OR REPLACE MATERIALIZED VIEW again, which builds the view "
+                                     "from the records that exist now, with types that include this one"
+                                   : fmt::format(
+                                         "run DROP MATERIALIZED VIEW {} DELETE TOPIC, and create the view again WITH "
+                                         "('view.sample.all' = 'true'), so that its types include this record",
+                                         sql::quote_name(options_.name));
+    if (change == type_change::mixed)
+      return stop(fmt::format("other records have another kind of value there. To read both as JSON, {}; {}", remedy,
+                              skipping));
+    if (!is_replaceable) return stop(remedy);
+    MOLDAU_TRY_ASSIGN(const std::string loss, find_loss(view, *defined_));
+    if (!loss.empty()) return stop(fmt::format("the view isn't rebuilt automatically, because {}; {}", loss, remedy));
+    options_.warn("the view is built again with wider types, because " + cause);
+    needs_rebuild_ = true;
+    return {};
+  }
+
+  /// The reason why a rebuild may give other rows for the records that the view has read; empty if there is none.
+  result<std::string> find_loss(const definition& before, const definition& after) {
+    for (std::size_t i = 0; i < before.inputs.size(); ++i) {
+      const input_topic& input = before.inputs[i];
+      const input_mode mode = before.plan.inputs[i].mode;
+      if (mode == input_mode::lookup) return "it would join its old records with today's rows of lookup()";
+      if (std::ranges::count(after.inputs, input.id, &input_topic::id) == 0)
+        return fmt::format("'{}' was created again", input.name);
+      if (mode != input_mode::records) continue;
+      MOLDAU_TRY_ASSIGN(const auto configs, read_topic_configs(admin_, input.name));
+      if (configs.empty() || tombstone_retention_ms(configs))
+        return fmt::format("compaction may have removed records of '{}'", input.name);
+    }
+    for (const auto& [partition, begin] : after.begins) {
+      const auto first = before.begins.find(partition);
+      if (begin > (first == before.begins.end() ? offset(0) : first->second))
+        return fmt::format("retention has removed records of '{}' that it has read", partition.topic);
+    }
+    return "";
   }
 
   result<void> check_topic_names(const definition& view) const {
@@ -104,7 +192,8 @@ class view_start {
   }
 
   result<stored_view> create(const std::optional<stored_view>& before) {
-    MOLDAU_TRY(define());
+    // A sample could miss the very record for which the same query is built again.
+    MOLDAU_TRY(define(before && before->definition.query == options_.query));
     MOLDAU_TRY_ASSIGN(const bool has_records, check_result_topic(admin_, options_.name, before));
     if (has_records) MOLDAU_TRY(check_replacement(options_.name, before->definition.plan, defined_->plan));
     const char* const policy = defined_->plan.key == key_kind::none ? "delete" : "compact";
@@ -194,6 +283,7 @@ class view_start {
   client::admin admin_;
   sql::read_context reads_;
   std::optional<definition> defined_;
+  bool needs_rebuild_ = false;
   std::int64_t next_report_ms_ = 0;
 };
 
@@ -201,7 +291,23 @@ class view_start {
 
 result<void> run_durable_view(const durable_options& options) {
   MOLDAU_TRY_ASSIGN(client::admin admin, client::admin::make(options.admin));
-  return view_start(options, std::move(admin)).run();
+  // Each run counts from zero, but the worker expects the totals of the process.
+  view_report earlier;
+  view_report total;
+  durable_options current = options;
+  current.report = [&](view_report report) {
+    for (const auto count : {&view_report::records_read, &view_report::records_written, &view_report::records_skipped,
+                             &view_report::commits})
+      report.*count = total.*count = std::max(total.*count, earlier.*count + report.*count);
+    options.report(report);
+  };
+  view_start start(current, std::move(admin));
+  do {
+    MOLDAU_TRY(start.run());
+    earlier = total;
+    current.was_owner = true;
+  } while (start.needs_rebuild() && !options.loop.stop.stop_requested());
+  return {};
 }
 
 }  // namespace moldau::views

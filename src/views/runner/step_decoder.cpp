@@ -65,6 +65,10 @@ result<void> step_decoder::add_record(const client::record_batch& batch, const r
     if (done) continue;
     if (done.error().code != errc::invalid_record) return done;
     added.fault = std::move(done.error().message);
+    // The decoder ends a misfit's message with the remedy for an ad-hoc query.
+    const std::size_t remedy = added.fault->rfind("; --sample-all ");
+    added.is_misfit = inputs_[input].rows.has_misfit() && remedy != std::string::npos;
+    if (added.is_misfit) added.fault->resize(remedy);
   }
   if (added.fault) {
     const auto removals = keep_removals(definition_.plan, std::span(changes_).subspan(added.begin));

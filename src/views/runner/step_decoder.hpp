@@ -22,6 +22,8 @@ struct step_record {
   std::size_t end = 0;
   /// Why it is a bad record. Its changes are then those of `keep_removals`.
   std::optional<std::string> fault = {};
+  /// Whether the fault is a value that doesn't fit its column's type.
+  bool is_misfit = false;
 };
 
 /// A bad record adds no row. It still ends its key's earlier row, as in a query that skips bad records.

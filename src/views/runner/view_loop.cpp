@@ -32,7 +32,8 @@ bad_record describe_bad_record(const step_record& from, const std::string& cause
   const topic_partition partition{from.batch->topic(), from.batch->partition()};
   return {partition, *from.record,
           fmt::format("the record at offset {} in {} can't be used: {}", from.record->offset.value(),
-                      sql::describe_partition(partition), cause)};
+                      sql::describe_partition(partition), cause),
+          from.is_misfit};
 }
 
 class view_loop {

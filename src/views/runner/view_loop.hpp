@@ -16,6 +16,8 @@ struct bad_record {
   const record_view& record;
   /// The cause, and the record's place.
   std::string message;
+  /// The record can be decoded, but a value doesn't fit its column's type.
+  bool is_misfit = false;
 };
 
 /// Takes a view's output. Nothing that it was given may be visible before the next `commit`.
