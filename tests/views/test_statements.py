@@ -127,3 +127,10 @@ class Statements(ViewTest):
         self.send("parts", [row(k="c", v=4)])
         self.expect("above", [(7,)])
         self.expect("beside", [(3,)])
+
+    def test_a_file_is_refused_with_the_way_to_load_it(self):
+        rates = self.folder / "rates.csv"
+        rates.write_text("currency,rate\nEUR,1\n")
+        for name in (rates, rates.name):
+            message = self.sql(f"CREATE MATERIALIZED VIEW filed AS SELECT rate FROM '{name}'", code=1, cwd=self.folder)[1]
+            self.assertRegex(message, "read the file.*--into")

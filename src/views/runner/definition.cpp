@@ -27,8 +27,8 @@ struct observed_catalog final : sql::catalog {
   explicit observed_catalog(sql::read_options options) : topics(std::move(options)) {}
 
   result<std::vector<std::string>> list_tables() override { return topics.list_tables(); }
-  /// A view reads no files.
-  bool is_table_name(const std::string&) const override { return true; }
+  /// The planner refuses other names as files.
+  bool is_table_name(const std::string& name) const override { return topics.is_table_name(name); }
   result<std::shared_ptr<const sql::table>> open(const sql::table_request& request) override {
     auto table = topics.open(request);
     if (table && lacks_columns(source_of(**table))) empty_topic_note = explain_missing_columns(source_of(**table));
