@@ -134,3 +134,13 @@ class Statements(ViewTest):
         for name in (rates, rates.name):
             message = self.sql(f"CREATE MATERIALIZED VIEW filed AS SELECT rate FROM '{name}'", code=1, cwd=self.folder)[1]
             self.assertRegex(message, "read the file.*--into")
+
+    def test_the_refusal_after_a_drop_names_a_command_that_frees_the_name(self):
+        self.send("edits", [row(n=1)])
+        query = "SELECT sum(n) AS n FROM edits"
+        self.create("draft", query)
+        self.sql("DROP MATERIALIZED VIEW draft")
+        self.tool(*self.refusal(f"CREATE MATERIALIZED VIEW draft AS {query}").split(": moldau ")[-1].split())
+        wait_until("the topic is gone", lambda: "draft" not in self.topics())
+        self.create("draft", query)
+        self.assertEqual(self.current("draft"), [(1,)])

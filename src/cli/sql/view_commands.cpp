@@ -159,7 +159,9 @@ class view_commands {
     if (topic && !before && !stored) {
       return fail(
           errc::invalid_request,
-          fmt::format("the topic '{}' exists, and is no view's; choose another name, or delete the topic", name_));
+          fmt::format("the topic '{0}' exists, and is no view's; a DROP without DELETE TOPIC also leaves one behind\n  "
+                      "choose another name, or delete the topic with its records: moldau topic delete {0}",
+                      name_));
     }
     MOLDAU_TRY_ASSIGN(const bool has_records, views::check_result_topic(admin_, name_, stored));
     const bool rebuilds = needs_rebuild(planned, stored, before, connector);
