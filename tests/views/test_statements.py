@@ -12,7 +12,8 @@ class Statements(ViewTest):
         self.send("visits", [row(page="a"), row(page="a")])
         query = "SELECT page, count(*) AS n FROM visits GROUP BY ALL"
         explained = self.sql(f"EXPLAIN CREATE MATERIALIZED VIEW hits AS {query}")[0]
-        self.assertIn("page", explained)
+        self.assertIn("key: page", explained)
+        self.assertIn("coalesce()", explained)
         self.assertNotIn("hits", self.topics())
         self.assertEqual(self.sql("--output", "csv", f"CREATE MATERIALIZED VIEW hits AS {query}; FROM hits")[0],
                          "page,n\na,2\n")

@@ -137,6 +137,8 @@ class view_commands {
   result<void> print_explanation(const views::definition& view) const {
     std::vector<std::string> lines = {"query: " + view.query.text, "time zone: " + view.query.time_zone};
     lines.insert(lines.end(), view.plan.explanation.begin(), view.plan.explanation.end());
+    if (!view.plan.key_columns.empty())
+      lines.emplace_back("for a SQL sink: a table's key can't be null, so use coalesce() on a key column that may be");
     return print({"explain_value"}, {{fmt::format("{}", fmt::join(lines, "\n"))}});
   }
 
