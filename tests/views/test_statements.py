@@ -88,6 +88,15 @@ class Statements(ViewTest):
         for statement, advice in [("CREATE STREAM s (n INT) WITH (kafka_topic = 't')", "CREATE MATERIALIZED VIEW"),
                                   ("SELECT count(*) FROM t WINDOW TUMBLING (SIZE 1 MINUTE) GROUP BY k", "time_bucket"),
                                   ("CREATE MATERIALIZED VIEW v AS SELECT * FROM t EMIT CHANGES", "leave out EMIT CHANGES"),
+                                  ("CREATE TABLE x AS SELECT * FROM t EMIT CHANGES", "CREATE MATERIALIZED VIEW"),
+                                  ("FROM TABLE(TUMBLE(TABLE t, DESCRIPTOR(ts), INTERVAL '1' MINUTE))", "time_bucket"),
+                                  ("SELECT latest_by_offset(1)", "arg_max(value, _offset)"),
+                                  ("SELECT mz_now()", "clock is now()"),
+                                  ("SUBSCRIBE TO v", "--follow"),
+                                  ("REFRESH MATERIALIZED VIEW v", "needs no REFRESH"),
+                                  ("DROP VIEW v", "DROP MATERIALIZED VIEW"),
+                                  ("SHOW VIEWS", "SHOW MATERIALIZED VIEWS"),
+                                  ("SHOW CREATE MATERIALIZED VIEW v", "EXPLAIN MATERIALIZED VIEW"),
                                   ("CREATE MATERIALIZED VIEW v SELECT 1", "should look like")]:
             self.assertIn(advice, self.refusal(statement))
 

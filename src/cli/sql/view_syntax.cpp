@@ -169,19 +169,38 @@ result<view_statement> parse_view_statement(std::string_view text) {
 }
 
 result<void> translate_ksql(std::string_view text, result<void> outcome) {
-  if (outcome || outcome.error().code != errc::invalid_request) return outcome;
+  if (outcome ||
+      (outcome.error().code != errc::invalid_request && outcome.error().code != errc::unknown_topic_or_partition))
+    return outcome;
   std::string& message = outcome.error().message;
   const auto add = [&](std::string_view advice) {
     if (!message.contains(advice)) message.append("\n  ").append(advice);
   };
   for (sql_words words(text); !words.rest().empty();) {
+    const bool is_first = words.rest().size() == sql_words(text).rest().size();
     if (words.take({"create", "stream"}) || words.take({"create", "or", "replace", "stream"})) {
       add("every topic is a table already; CREATE MATERIALIZED VIEW name AS SELECT ... writes a new topic, and keeps "
           "it up to date");
-    } else if (words.take({"window", "tumbling", "("})) {
+    } else if (words.take({"window", "tumbling", "("}) || words.take({"tumble", "("})) {
       add("a tumbling window is a group: SELECT time_bucket(INTERVAL 1 MINUTE, _timestamp) AS minute, count(*) FROM "
           "topic GROUP BY ALL");
+    } else if (words.take({"latest_by_offset", "("}) || words.take({"earliest_by_offset", "("})) {
+      add("arg_max(value, _offset) gives a group's latest value, and arg_min its earliest");
+    } else if (words.take({"mz_now", "("})) {
+      add("a view's clock is now()");
+    } else if (is_first && words.take({"subscribe"})) {
+      add("moldau sql --follow \"FROM name\" prints a view's changes");
+    } else if (is_first && words.take({"refresh"})) {
+      add("a materialized view is always up to date, so it needs no REFRESH");
+    } else if (words.take({"drop", "view"})) {
+      add("DROP MATERIALIZED VIEW name drops a materialized view");
+    } else if (words.take({"show", "views"})) {
+      add("SHOW MATERIALIZED VIEWS lists the materialized views");
+    } else if (words.take({"show", "create"})) {
+      add("EXPLAIN MATERIALIZED VIEW name shows a view's query");
     } else if (words.take({"emit", "changes"})) {
+      if (sql_words(text).take({"create", "table"}))
+        add("CREATE MATERIALIZED VIEW name AS SELECT ... keeps a result up to date in a topic");
       if (!message.contains("--follow"))
         add("leave out EMIT CHANGES: a materialized view always follows its inputs, and so does 'moldau sql --follow'");
     } else {

@@ -31,7 +31,7 @@ struct view_statement {
 /// Errors: `invalid_request`, with the statement's grammar or its unknown properties.
 [[nodiscard]] result<view_statement> parse_view_statement(std::string_view text);
 
-/// Adds our spelling to the error of a statement that has ksqlDB's.
+/// Adds our spelling to the error of a statement that has ksqlDB's, Flink's or Materialize's.
 [[nodiscard]] result<void> translate_ksql(std::string_view text, result<void> outcome);
 
 }  // namespace moldau::cli
