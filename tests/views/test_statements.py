@@ -12,7 +12,8 @@ class Statements(ViewTest):
         self.send("visits", [row(page="a"), row(page="a")])
         query = "SELECT page, count(*) AS n FROM visits GROUP BY ALL"
         explained = self.sql(f"EXPLAIN CREATE MATERIALIZED VIEW hits AS {query}")[0]
-        self.assertIn("page", explained)
+        self.assertIn("key: page", explained)
+        self.assertIn("coalesce()", explained)
         self.assertNotIn("hits", self.topics())
         self.assertEqual(self.sql("--output", "csv", f"CREATE MATERIALIZED VIEW hits AS {query}; FROM hits")[0],
                          "page,n\na,2\n")
@@ -87,5 +88,69 @@ class Statements(ViewTest):
         for statement, advice in [("CREATE STREAM s (n INT) WITH (kafka_topic = 't')", "CREATE MATERIALIZED VIEW"),
                                   ("SELECT count(*) FROM t WINDOW TUMBLING (SIZE 1 MINUTE) GROUP BY k", "time_bucket"),
                                   ("CREATE MATERIALIZED VIEW v AS SELECT * FROM t EMIT CHANGES", "leave out EMIT CHANGES"),
+                                  ("CREATE TABLE x AS SELECT * FROM t EMIT CHANGES", "CREATE MATERIALIZED VIEW"),
+                                  ("FROM TABLE(TUMBLE(TABLE t, DESCRIPTOR(ts), INTERVAL '1' MINUTE))", "time_bucket"),
+                                  ("SELECT latest_by_offset(1)", "arg_max(value, _offset)"),
+                                  ("SELECT mz_now()", "clock is now()"),
+                                  ("SUBSCRIBE TO v", "--follow"),
+                                  ("REFRESH MATERIALIZED VIEW v", "needs no REFRESH"),
+                                  ("DROP VIEW v", "DROP MATERIALIZED VIEW"),
+                                  ("SHOW VIEWS", "SHOW MATERIALIZED VIEWS"),
+                                  ("SHOW CREATE MATERIALIZED VIEW v", "EXPLAIN MATERIALIZED VIEW"),
                                   ("CREATE MATERIALIZED VIEW v SELECT 1", "should look like")]:
             self.assertIn(advice, self.refusal(statement))
+
+    def test_unknown_properties_are_refused_by_name(self):
+        for properties, parts in [("kafka_topic = 'zz', PARTITIONS = 3, value_format = 'AVRO'",
+                                   ["'kafka_topic'", "the view's name", "'PARTITIONS'", "one partition", "as JSON"]),
+                                  ("'retention.ms' = '1000'", ["no property 'retention.ms'", "alter the topic"]),
+                                  ("'errors.tolerence' = 'all'", ["did you mean 'errors.tolerance'?"])]:
+            message = self.refusal(f"CREATE MATERIALIZED VIEW odd WITH ({properties}) AS SELECT n FROM plain")
+            for part in parts:
+                self.assertIn(part, message)
+
+    def test_a_replacement_keeps_the_time_zone_unless_the_session_sets_one(self):
+        self.send("zoned", [row(t="2027-01-04T23:30:00Z", v=1), row(t="2027-01-04T10:30:00Z", v=2)])
+        query = "SELECT t::TIMESTAMPTZ::DATE AS d, sum(v) AS v FROM zoned GROUP BY ALL"
+        self.create("daily", query, "SET TimeZone = 'Europe/Prague'; CREATE")
+        self.create("daily", query, "CREATE OR REPLACE", "WITH ('errors.tolerance' = 'all')")
+        self.assertEqual(self.current("daily"), [("2027-01-04", 2), ("2027-01-05", 1)])
+        explained = self.rows("EXPLAIN MATERIALIZED VIEW daily")[0][0]
+        self.assertIn(f"query: {query}\ntime zone: Europe/Prague\n", explained)
+        self.create("daily", query, "SET TimeZone = 'UTC'; CREATE OR REPLACE")
+        self.assertEqual(self.current("daily"), [("2027-01-04", 3)])
+
+    def test_a_column_that_another_view_reads_is_never_lost_in_silence(self):
+        self.send("parts", [row(k="a", v=1), row(k="b", v=2)])
+        self.create("below", "SELECT max(v) AS most, k, sum(v) AS s FROM parts GROUP BY ALL")
+        self.create("above", "SELECT sum(s) AS t FROM below")
+        self.create("beside", "SELECT count(*) AS n FROM below")
+        renamed = "SELECT k, sum(v) AS total FROM parts GROUP BY ALL"
+        self.assertRegex(self.refusal(f"CREATE OR REPLACE MATERIALIZED VIEW below AS {renamed}"),
+                         "'above' reads the column \"?s\"? of 'below'")
+        self.create("below", "SELECT k, sum(v) AS s FROM parts GROUP BY ALL", "CREATE OR REPLACE")
+        config = self.worker.ask("GET", "/connectors/below/config").json
+        self.worker.ask("PUT", "/connectors/below/config", config | {"view.query": renamed})
+        self.assertIn("no longer has the column", self.wait_for_state("above", "FAILED"))
+        self.assertEqual(self.current("above"), [(3,)])
+        self.create("above", "SELECT sum(total) AS t FROM below", "CREATE OR REPLACE")
+        self.send("parts", [row(k="c", v=4)])
+        self.expect("above", [(7,)])
+        self.expect("beside", [(3,)])
+
+    def test_a_file_is_refused_with_the_way_to_load_it(self):
+        rates = self.folder / "rates.csv"
+        rates.write_text("currency,rate\nEUR,1\n")
+        for name in (rates, rates.name):
+            message = self.sql(f"CREATE MATERIALIZED VIEW filed AS SELECT rate FROM '{name}'", code=1, cwd=self.folder)[1]
+            self.assertRegex(message, "read the file.*--into")
+
+    def test_the_refusal_after_a_drop_names_a_command_that_frees_the_name(self):
+        self.send("edits", [row(n=1)])
+        query = "SELECT sum(n) AS n FROM edits"
+        self.create("draft", query)
+        self.sql("DROP MATERIALIZED VIEW draft")
+        self.tool(*self.refusal(f"CREATE MATERIALIZED VIEW draft AS {query}").split(": moldau ")[-1].split())
+        wait_until("the topic is gone", lambda: "draft" not in self.topics())
+        self.create("draft", query)
+        self.assertEqual(self.current("draft"), [(1,)])

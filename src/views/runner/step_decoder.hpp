@@ -22,6 +22,8 @@ struct step_record {
   std::size_t end = 0;
   /// Why it is a bad record. Its changes are then those of `keep_removals`.
   std::optional<std::string> fault = {};
+  /// Whether the fault is a value that doesn't fit its column's type.
+  bool is_misfit = false;
 };
 
 /// A bad record adds no row. It still ends its key's earlier row, as in a query that skips bad records.
@@ -33,7 +35,8 @@ class step_decoder {
   /// `of` must outlive the decoder.
   explicit step_decoder(const definition& of);
 
-  /// The results are valid until the next call, and as long as the batches. Errors: those of the registry.
+  /// The results are valid until the next call, and as long as the batches. Errors: those of the registry, and
+  /// `invalid_request` if an input view has lost a column.
   [[nodiscard]] result<void> decode(std::span<const client::record_batch> batches);
   [[nodiscard]] std::span<step_record> records() { return records_; }
   [[nodiscard]] std::span<const input_record> changes() const { return changes_; }
@@ -44,10 +47,14 @@ class step_decoder {
     records::reader keys;
     records::reader values;
     sql::row_batch encoded = {};
+    /// The last header that `check_view_columns` has accepted.
+    std::string view_header = {};
   };
 
   [[nodiscard]] result<void> add_record(const client::record_batch& batch, const record_view& record,
                                         std::span<const std::size_t> inputs);
+  /// Fails if the input is a view that has been replaced, and now lacks a column that the query reads.
+  [[nodiscard]] result<void> check_view_columns(std::size_t input, partition_id partition, const record_view& record);
   [[nodiscard]] result<void> add_change(std::size_t input, partition_id partition, const record_view& record);
   [[nodiscard]] result<std::string_view> read_key(std::size_t input, const record_view& record);
 
