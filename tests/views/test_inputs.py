@@ -176,6 +176,9 @@ class Inputs(ViewTest):
         admin = self.admin()
         for done in admin.delete_records([TopicPartition("aging", 0, 1)]).values():
             done.result()
+        # A deployment that repeats the statement leaves a running view its history.
+        self.create("aged", query, "CREATE OR REPLACE")
+        self.assertEqual(self.current("aged"), [(3,)])
         self.pause("aged")
         # A sample has only the records at both ends.
         self.send("aging", [row(n=0)] * 4100 + [row(n=0.5)] + [row(n=0)] * 4100)

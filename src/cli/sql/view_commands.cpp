@@ -198,13 +198,19 @@ class view_commands {
     return {};
   }
 
-  /// A change of other properties keeps the state, which may remember records that retention has removed.
+  /// A change of other properties keeps the state, which may remember records that retention has removed. So does a
+  /// deployment that repeats the statement.
   static bool needs_rebuild(const views::definition& planned, const std::optional<views::stored_view>& stored,
                             std::optional<view_connector> before, const view_connector& after) {
     if (!stored || stored->definition.query != planned.query) return true;
     if (!before) return false;
     before->config.erase("view.revision");
-    return before->config == after.config && (planned.plan.key != views::key_kind::none || before->state == "FAILED");
+    if (before->config != after.config) return false;
+    const auto is_same = [](const views::view_column& a, const views::view_column& b) {
+      return a.name == b.name && a.type == b.type;
+    };
+    const bool has_new_columns = !std::ranges::equal(planned.plan.columns, stored->definition.plan.columns, is_same);
+    return before->state == "FAILED" || (has_new_columns && planned.plan.key != views::key_kind::none);
   }
 
   result<void> wait_until_current(std::int64_t revision, const views::positions& ends,

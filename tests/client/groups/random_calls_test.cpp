@@ -134,7 +134,8 @@ class random_member {
     trace("unsubscribe");
     EXPECT_TRUE(co_await consumer_->unsubscribe());
     EXPECT_TRUE(owned_.empty());
-    EXPECT_FALSE(co_await consumer_->poll(1s));
+    const auto polled = co_await consumer_->poll(1s);
+    EXPECT_TRUE(polled && polled->records() == 0);
     co_await subscribe_at_random();
   }
   rt::task<void> subscribe_at_random() {

@@ -23,13 +23,16 @@ TEST(NodeReport, KeepsAnyTextAndSkipsALaterReleasesFields) {
                                .warnings = {"3:a", "b"},
                                .security = {{"a", ""}, {"b", "c"}},
                                .clients = {{{"User:a", std::string("\0:\xff", 3), "::1", ""}, {1, 2, 3}}},
-                               .omitted_clients = 4};
+                               .omitted_clients = 4,
+                               .rebalances = {{"g", {.count = 5}}}};
   const std::string bytes = sent.encode();
   const auto got = wire::node_report::decode(bytes + "5:later");
   EXPECT_EQ(got.clients, sent.clients);
   EXPECT_EQ(got.encode(), bytes);
+  EXPECT_EQ(got.omitted_clients, 4);
+  // The last field is missing from every shorter text.
   for (std::size_t size = 0; size < bytes.size(); ++size)
-    EXPECT_EQ(wire::node_report::decode(bytes.substr(0, size)).omitted_clients, 0);
+    EXPECT_TRUE(wire::node_report::decode(bytes.substr(0, size)).rebalances.empty());
 }
 
 TEST(ByteRate, FollowsASteadyWriterAndFallsToZeroAfterIt) {
