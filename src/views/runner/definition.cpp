@@ -27,8 +27,8 @@ struct observed_catalog final : sql::catalog {
   explicit observed_catalog(sql::read_options options) : topics(std::move(options)) {}
 
   result<std::vector<std::string>> list_tables() override { return topics.list_tables(); }
-  /// A view reads no files.
-  bool is_table_name(const std::string&) const override { return true; }
+  /// The planner refuses other names as files.
+  bool is_table_name(const std::string& name) const override { return topics.is_table_name(name); }
   result<std::shared_ptr<const sql::table>> open(const sql::table_request& request) override {
     auto table = topics.open(request);
     if (table && lacks_columns(source_of(**table))) empty_topic_note = explain_missing_columns(source_of(**table));
@@ -82,6 +82,22 @@ result<definition> define_view(sql::read_options options, client::admin& admin, 
 
 progress initial_progress(const definition& of) {
   return {.read = of.begins, .clock_us = of.created_ms * 1000, .caught_up_ms = of.created_ms};
+}
+
+std::vector<std::string> list_used_fields(const definition& of, std::size_t input) {
+  const sql::topic_layout& layout = *of.inputs.at(input).layout;
+  const std::vector<std::size_t>& used = of.plan.inputs.at(input).columns;
+  // A query that needs no column, such as a count, still gets the first one.
+  if (const std::string& first = layout.columns.front().name;
+      used.size() == 1 && used.front() == 0 && !sql::fold_case(of.query.text).contains(sql::fold_case(first)) &&
+      std::ranges::count(of.plan.columns, first, &view_column::name) == 0) {
+    return {};
+  }
+  std::vector<std::string> out;
+  for (const std::size_t index : used) {
+    if (layout.sources.at(index) == sql::column_source::field) out.push_back(layout.columns[index].field);
+  }
+  return out;
 }
 
 result<void> check_replacement(const std::string& view, const plan& before, const plan& after) {
