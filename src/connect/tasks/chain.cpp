@@ -11,6 +11,7 @@
 #include "connect/transforms/batch_transform.hpp"
 #include "connect/transforms/field_protection.hpp"
 #include "connect/transforms/surprises.hpp"
+#include "connect/transforms/tombstones.hpp"
 #include "data/opt_in_settings.hpp"
 #include "moldau/connect/drop.hpp"
 
@@ -41,6 +42,18 @@ void inherit_settings(const settings& connector, properties& transform) {
   }
 }
 
+/// Wraps those of Kafka's transforms that would refuse a tombstone or give it a value.
+std::unique_ptr<transform> keep_tombstones(std::unique_ptr<transform> change, std::string_view class_name,
+                                           const settings& with, const std::string& earlier_fields) {
+  constexpr std::string_view package = "org.apache.kafka.connect.transforms.";
+  const std::string_view name = class_name.starts_with(package) ? class_name.substr(package.size()) : "";
+  if (name == "ValueToKey") {
+    return std::make_unique<tombstone_rekeying>(std::move(change), with.list("fields"), earlier_fields);
+  }
+  if (name != "MaskField$Value" && name != "HeaderFrom$Value" && name != "HoistField$Value") return change;
+  return std::make_unique<tombstone_bypass>(std::move(change));
+}
+
 }  // namespace
 
 properties with_prefix(const properties& all, std::string_view prefix) {
@@ -54,6 +67,7 @@ properties with_prefix(const properties& all, std::string_view prefix) {
 result<transform_chain> transform_chain::make(plugins& known, const properties& config) {
   transform_chain out;
   const settings all({}, config);
+  std::string earlier_fields;
   for (const std::string& name : all.list("transforms")) {
     properties own = with_prefix(config, fmt::format("transforms.{}.", name));
     inherit_settings(all, own);
@@ -76,6 +90,12 @@ result<transform_chain> transform_chain::make(plugins& known, const properties& 
     const auto* const protection = dynamic_cast<const field_protection*>(made.change.get());
     if (protection != nullptr && !protection->protected_fields().empty()) {
       made.masks.emplace(name, made.class_name, *protection, all);
+    }
+    if (all.flag(data::opt_in::keep_nulls)) {
+      made.change = keep_tombstones(std::move(made.change), made.class_name, with, earlier_fields);
+    }
+    for (const std::string_view key : {"field", "fields", "spec", "renames", "query"}) {
+      earlier_fields += fmt::format(" {}", with.text(key));
     }
     made.is_negated = with.flag("negate");
     if (const std::string_view condition = with.text("predicate"); !condition.empty()) {

@@ -105,6 +105,34 @@ class Rows(EditionTest):
     def test_an_unknown_edition_is_refused(self):
         self.assertIn("must be one of: 2027", self.check(self.file_sink("any", "any") | {"moldau.edition": "2026"}).err)
 
+    def test_a_deletion_passes_the_transforms_that_need_a_value(self):
+        self.postgres.run("CREATE TABLE gone (id int PRIMARY KEY, email text);"
+                          "INSERT INTO gone VALUES (1, 'a@b'), (2, 'c@d')", "shop")
+        topic = "gone.public.gone"
+        self.tool("topic", "create", topic)
+        self.create("gone", self.capturing_source("gone") | EDITION)
+        changes = {"masked": transform("MaskField$Value", fields="email"), "rekeyed": transform("ValueToKey", fields="id"),
+                   "hoisted": transform("HoistField$Value", field="whole"),
+                   "moved": transform("HeaderFrom$Value", fields="email", headers="email", operation="move")}
+        changes["unwrapped"] = changes["masked"] | {"transforms": "u,t",
+                                                    "transforms.u.type": "io.debezium.transforms.ExtractNewRecordState"}
+        for name, change in changes.items():
+            self.create(name, self.sqlite_sink(topic, name) | UPSERTS | change | EDITION)
+        self.tool("topic", "create", "early.public.gone")
+        self.create("early-source", self.capturing_source("early") | changes["unwrapped"] | EDITION
+                    | {"table.include.list": "public.gone"})
+        self.create("early", self.sqlite_sink("early.public.gone", "early") | UPSERTS | EDITION)
+        names = [*changes, "early"]
+        self.until("the rows arrive", lambda: all(len(self.sqlite_rows(name)) == 2 for name in names))
+        self.postgres.run("DELETE FROM gone WHERE id = 2", "shop")
+        for name in names:
+            self.until(f"{name} loses the row", lambda name=name: [row["id"] for row in self.sqlite_rows(name)] == [1])
+        sink = self.sqlite_sink(topic, "unknown") | UPSERTS | EDITION
+        self.assertIn("its key has no field email", self.check(sink | transform("ValueToKey", fields="email")).err)
+        cast = {"transforms": "c,t", "transforms.c.type": "org.apache.kafka.connect.transforms.Cast$Value",
+                "transforms.c.spec": "id:string"}
+        self.assertIn("may change the field id", self.check(sink | changes["rekeyed"] | cast).err)
+
 
 class Operation(EditionTest):
     def test_an_outage_is_waited_out_also_at_the_start(self):
