@@ -10,6 +10,7 @@
 #include "connect/converters/auto_converter.hpp"
 #include "connect/transforms/batch_transform.hpp"
 #include "connect/transforms/field_protection.hpp"
+#include "connect/transforms/marked_deletions.hpp"
 #include "connect/transforms/surprises.hpp"
 #include "connect/transforms/tombstones.hpp"
 #include "data/opt_in_settings.hpp"
@@ -54,6 +55,23 @@ std::unique_ptr<transform> keep_tombstones(std::unique_ptr<transform> change, st
   return std::make_unique<tombstone_bypass>(std::move(change));
 }
 
+/// A transform whose settings name the marker decides about deletions itself.
+std::unique_ptr<transform> keep_marked_deletions(std::unique_ptr<transform> change, const plugin& type,
+                                                 const properties& own) {
+  if (std::ranges::any_of(own, [](const auto& one) { return one.second.contains(deletion_marker); })) return change;
+  if (dynamic_cast<batch_transform*>(change.get()) == nullptr) {
+    return std::make_unique<deletion_keeper>(std::move(change));
+  }
+  const auto make = [&type, own](std::string_view query) -> result<std::unique_ptr<transform>> {
+    properties given = own;
+    given["query"] = query;
+    std::unique_ptr<transform> out = type.make_transform();
+    MOLDAU_TRY(out->configure(settings(type.definition(), std::move(given))));
+    return out;
+  };
+  return std::make_unique<query_deletion_keeper>(std::move(change), own.at("query"), make);
+}
+
 }  // namespace
 
 properties with_prefix(const properties& all, std::string_view prefix) {
@@ -93,6 +111,10 @@ result<transform_chain> transform_chain::make(plugins& known, const properties& 
     }
     if (all.flag(data::opt_in::keep_nulls)) {
       made.change = keep_tombstones(std::move(made.change), made.class_name, with, earlier_fields);
+      if (all.has(marks_deletions_key)) {
+        made.change = keep_marked_deletions(std::move(made.change), **type, own);
+        made.batches = dynamic_cast<batch_transform*>(made.change.get());
+      }
     }
     for (const std::string_view key : {"field", "fields", "spec", "renames", "query"}) {
       earlier_fields += fmt::format(" {}", with.text(key));

@@ -6,6 +6,7 @@
 
 #include "connect/converters/auto_converter.hpp"
 #include "connect/converters/simple_converters.hpp"
+#include "connect/transforms/marked_deletions.hpp"
 #include "data/opt_in_settings.hpp"
 
 namespace moldau::connect {
@@ -41,7 +42,9 @@ result<std::optional<record>> make_sink_record(const handled_record& which, sink
 result<void> sink_pipeline::start(std::function<void(const std::string&)> advise) {
   advise_ = std::move(advise);
   MOLDAU_TRY_ASSIGN(sink_, env_.connector->declare_sink(env_.config));
-  MOLDAU_TRY_ASSIGN(chain_, transform_chain::make(*env_.known, env_.config));
+  properties chain_config = env_.config;
+  if (sink_.deletions == deletion_form::marked_row) chain_config.emplace(marks_deletions_key, "true");
+  MOLDAU_TRY_ASSIGN(chain_, transform_chain::make(*env_.known, chain_config));
   MOLDAU_TRY_ASSIGN(key_, make_converter(env_, "key.converter"));
   MOLDAU_TRY_ASSIGN(value_, make_converter(env_, "value.converter"));
   MOLDAU_TRY_ASSIGN(header_, make_converter(env_, "header.converter"));

@@ -133,6 +133,24 @@ class Rows(EditionTest):
                 "transforms.c.spec": "id:string"}
         self.assertIn("may change the field id", self.check(sink | changes["rekeyed"] | cast).err)
 
+    def test_a_transform_in_a_file_sink_keeps_a_deletion(self):
+        row = {"id": 2, "name": "b", "amt": 5}
+        events = [{"op": op, "source": {"connector": "postgresql"}, "before": before, "after": after}
+                  for op, before, after in (("c", None, row), ("d", row, None), ("c", None, row | {"amt": 0}))]
+        self.tool("produce", "marked", "-K", "\t", stdin="".join(f'{{"id":2}}\t{json.dumps(one)}\n' for one in events))
+        short, deletion = {"id": 2, "name": "b"}, {"id": 2, "__deleted": True}
+        for change, expected in (
+                (transform("Sql", query="SELECT * FROM record WHERE amt > 1"), [row, deletion]),
+                (transform("Sql", query="SELECT id, name FROM record"), [short, deletion, short]),
+                (transform("Sql", query="SELECT id + 1 AS n, nullif(name, ' where ') AS name FROM record where amt > 1"),
+                 [{"n": 3, "name": "b"}, {"n": 3, "__deleted": True}]),
+                (transform("Sql", query="SELECT id, name FROM record WHERE __deleted IS NULL"), [short, short]),
+                (transform("ReplaceField$Value", include="id,name"), [short, deletion, short]),
+                (transform("ExtractField$Value", field="name"), ["b", deletion, "b"])):
+            with self.subTest(change):
+                done = self.check(self.file_sink("marked", "marked") | change | EDITION)
+                self.assertEqual([json.loads(line)["value"] for line in done.out.splitlines()], expected, done.err)
+
 
 class Operation(EditionTest):
     def test_an_outage_is_waited_out_also_at_the_start(self):
