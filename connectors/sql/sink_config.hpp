@@ -46,6 +46,8 @@ struct sink_options {
   /// `quote.sql.identifiers=never`.
   bool folds_names = false;
   bool may_round = false;
+  /// A new column gets no default that may stand for a function such as now().
+  bool omits_stand_in_defaults = false;
   /// `unavailable.value.placeholder`.
   data::value_placeholder placeholder;
 

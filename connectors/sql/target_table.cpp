@@ -264,6 +264,14 @@ result<void> target_table::extend(database& to, const std::vector<const layout_f
                       ", and it can't be added, because it belongs to the key. If the source's key has changed, change "
                       "the table in the same way");
     }
+    if (options.omits_stand_in_defaults && may_have_stand_in_default(described.type)) {
+      schema_parts parts = described.type.parts();
+      parts.default_value.reset();
+      parts.is_optional = true;
+      described.type = schema(parts);
+      warnings_.push_back("Earlier rows of " + name_.full() + " have NULL in the new column " + one->name +
+                          " until the source sends them again, because the source may compute its default");
+    }
     const bool lacks_earlier_values = !described.type.is_optional() && !described.type.default_value();
     if (lacks_earlier_values) described.type = described.type.optional();
     MOLDAU_TRY_ASSIGN(const std::string text, column_text(to, described, options));

@@ -41,6 +41,7 @@ constexpr edition_default edition_2027[] = {
     {"key.by.primary.key", "true", default_scope::declaring, true},
     {"timestamp.granularity", "micros_logical", default_scope::declaring, true},
     {"change.stream.full.document", "updateLookup", default_scope::declaring},
+    {"migration.handling.mode", "snapshot", default_scope::declaring},
     {data::opt_in::retry_outages, "true", default_scope::all, false, {"max.retries", "connection.attempts"}},
     {data::opt_in::topics_refresh_ms,
      "3000",

@@ -151,6 +151,22 @@ class Rows(EditionTest):
                 done = self.check(self.file_sink("marked", "marked") | change | EDITION)
                 self.assertEqual([json.loads(line)["value"] for line in done.out.splitlines()], expected, done.err)
 
+    def test_earlier_rows_get_a_computed_default_or_null(self):
+        tables = {"resent": {}, "unsent": {"migration.handling.mode": "warn"}}
+        for name, more in tables.items():
+            self.postgres.run(f"CREATE TABLE {name} (id int PRIMARY KEY); INSERT INTO {name} VALUES (1)", "shop")
+            self.tool("topic", "create", f"{name}.public.{name}")
+            self.create(f"{name}-source", self.capturing_source(name) | EDITION | more)
+            self.create(f"{name}-sink", self.postgres_sink(f"{name}.public.{name}", name) | UPSERTS | EDITION)
+        for name in tables:
+            self.until("the row arrives", lambda name=name: self.postgres_rows(name))
+            self.postgres.run(f"ALTER TABLE {name} ADD made timestamptz NOT NULL DEFAULT now(), ADD k int DEFAULT 5;"
+                              f"INSERT INTO {name} VALUES (2)", "shop")
+        self.until("the second row arrives", lambda: len(self.postgres_rows("unsent")) == 2)
+        self.assertIn({"id": 1, "made": None, "k": 5}, self.postgres_rows("unsent"))
+        self.until("the copy is equal", lambda: sorted(self.postgres_rows("resent"), key=str)
+                   == sorted(self.postgres_rows("resent", "shop"), key=str))
+
 
 class Operation(EditionTest):
     def test_an_outage_is_waited_out_also_at_the_start(self):
