@@ -46,6 +46,8 @@ struct sink_options {
   /// `quote.sql.identifiers=never`.
   bool folds_names = false;
   bool may_round = false;
+  /// Dates and times in arrays and structures keep their meaning.
+  bool keeps_nested_times = false;
   /// A new column gets no default that may stand for a function such as now().
   bool omits_stand_in_defaults = false;
   /// `unavailable.value.placeholder`.

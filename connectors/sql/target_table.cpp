@@ -7,6 +7,7 @@
 #include "column_fit.hpp"
 #include "common/assert.hpp"
 #include "common/padded_number.hpp"
+#include "data/logical_types.hpp"
 #include "data/wrapped_rows.hpp"
 #include "debezium_types.hpp"
 
@@ -59,7 +60,9 @@ result<value> column_parameter(const database& to, value given, const layout_fie
       given = to.instant_text(us);
     }
   }
-  if (is_debezium_type(field.type)) {
+  if (options.keeps_nested_times && is_nested(given) && into.type == column_type::text) {
+    given = data::to_readable(given.type() ? given.type() : field.type, given);
+  } else if (is_debezium_type(field.type)) {
     MOLDAU_TRY_ASSIGN(given, from_debezium_type(given, field.type, into, options.may_round));
   }
   const bool is_number_column = into.type >= column_type::int8 && into.type <= column_type::numeric;
@@ -83,15 +86,26 @@ bool has_change_event_fields(const record_layout& layout) {
   return has_field("after") && has_field("source") && has_field("op");
 }
 
+/// The schema by which the type of a field's new column is chosen.
+schema new_column_schema(const database& to, const schema& type, const sink_options& options) {
+  if (!options.keeps_nested_times || !is_debezium_type(type) || type.type() != schema_type::array) {
+    return column_schema_for(type, to.has_time_types());
+  }
+  schema_parts parts = type.parts();
+  parts.items = column_schema_for(type.items(), to.has_time_types());
+  parts.default_value.reset();
+  return schema(parts);
+}
+
 /// Describes the column that will be made for a field, as far as `database::fit` needs it.
-column planned_column(const database& to, const layout_field& field) {
-  schema type = column_schema_for(field.type, to.has_time_types());
+column planned_column(const database& to, const layout_field& field, const sink_options& options) {
+  schema type = new_column_schema(to, field.type, options);
   column out{.name = field.name, .type = column_type::text, .declared = to.type_for(type, false)};
   if (out.declared.ends_with("[]")) {
     out.dimensions = 1;
     type = schema(type.items());
   }
-  out.has_zone = out.declared == "TIMESTAMPTZ";
+  out.has_zone = out.declared.starts_with("TIMESTAMPTZ");
   if (type.name() == date_name) {
     out.type = column_type::date;
   } else if (type.name() == time_name || type.name() == timestamp_name) {
@@ -111,7 +125,7 @@ column planned_column(const database& to, const layout_field& field) {
 result<std::string> default_clause(const database& to, const layout_field& field, const sink_options& options) {
   const value given = field.type.default_value().value_or(value());
   if (given.is_null()) return std::string();
-  const column into = planned_column(to, field);
+  const column into = planned_column(to, field, options);
   const result<value> fitted = column_parameter(to, given, field, into, options);
   if (!fitted) return bad_data(fitted.error().message + ". That is the field's default: add the column yourself");
   const std::string literal = to.default_literal(*fitted, into);
@@ -201,7 +215,7 @@ result<std::optional<record>> target_table::open_event(database& to, const recor
 
 result<std::string> target_table::column_text(const database& to, const layout_field& field,
                                               const sink_options& options) const {
-  std::string type = field.type ? to.type_for(column_schema_for(field.type, to.has_time_types()), field.is_key) : "";
+  std::string type = field.type ? to.type_for(new_column_schema(to, field.type, options), field.is_key) : "";
   if (type.empty()) {
     return bad_data("The field " + field.name + " has a type for which " + name_.full() + " can't have a column");
   }
@@ -237,7 +251,7 @@ result<void> target_table::create(database& to, const record_layout& layout, con
     defaulted_columns_ = std::vector<std::string>();
     std::vector<std::string>& primary_key = unique_keys_.emplace(1).front();
     for (const layout_field& one : layout.fields()) {
-      if (one.type) columns_->push_back(planned_column(to, one));
+      if (one.type) columns_->push_back(planned_column(to, one, options));
       if (one.is_key) primary_key.push_back(one.name);
     }
     return {};
@@ -279,7 +293,7 @@ result<void> target_table::extend(database& to, const std::vector<const layout_f
     const std::string statement = "ALTER TABLE " + to.quoted(name_) + " ADD " + text + otherwise;
     if (show_change_) {
       show_change_(statement);
-      columns_->push_back(planned_column(to, described));
+      columns_->push_back(planned_column(to, described, options));
       continue;
     }
     const result<void> made = to.run(statement);

@@ -167,6 +167,25 @@ class Rows(EditionTest):
         self.until("the copy is equal", lambda: sorted(self.postgres_rows("resent"), key=str)
                    == sorted(self.postgres_rows("resent", "shop"), key=str))
 
+    def test_dates_in_arrays_and_nested_records_stay_dates(self):
+        self.postgres.run("CREATE TABLE lists (id int PRIMARY KEY, d date[], s timestamp[], z timestamptz[], c time[],"
+                          "n numeric[], i int[]); INSERT INTO lists VALUES (1, '{2024-02-29,NULL}', "
+                          "'{2024-01-02 03:04:05.123456}', '{2024-01-02 03:04:05+02}', '{23:59:59.5}', '{1.5}', '{7}')",
+                          "shop")
+        topic = "lists.public.lists"
+        self.tool("topic", "create", topic)
+        self.create("lists-source", self.capturing_source("lists") | EDITION)
+        sink = UPSERTS | EDITION
+        self.create("lists", self.postgres_sink(topic, "lists") | sink)
+        self.create("nested", self.postgres_sink(topic, "nested") | sink | transform("HoistField$Value", field="whole"))
+        self.create("numbers", self.postgres_sink(topic, "numbers") | UPSERTS | {"value.converter.rows": "true"})
+        self.until("the rows arrive", lambda: all(map(self.postgres_rows, ("lists", "nested", "numbers"))))
+        self.assertEqual(self.postgres_rows("lists"), self.postgres_rows("lists", "shop"))
+        self.assertEqual(self.postgres_types("lists"), self.postgres_types("lists", "shop"))
+        whole = self.postgres_rows("nested")[0]["whole"]
+        self.assertEqual((whole["d"], whole["s"]), (["2024-02-29", None], ["2024-01-02T03:04:05.123456"]))
+        self.assertEqual(self.postgres_rows("numbers")[0]["d"], [19782, None])
+
 
 class Operation(EditionTest):
     def test_an_outage_is_waited_out_also_at_the_start(self):
