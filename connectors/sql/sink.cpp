@@ -382,7 +382,8 @@ result<bool> sql_sink_task::verify_target(const record& first, owned_partition& 
   if (found != verdict::lacks_records) {
     context_->log(
         found == verdict::unknown || group_offset == 0 ? severity::warning : severity::info,
-        "Skipping " + records + ", which were written earlier. To write them again, reset the connector's offsets");
+        "Skipping " + records +
+            ", which were written earlier. To write them again, empty the table and reset the connector's offsets");
     task_note(*context_).set_skipped(first.original_topic, first.original_partition, of.known_next);
     return true;
   }

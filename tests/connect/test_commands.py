@@ -170,6 +170,7 @@ class Commands(FaultTest):
         self.assertEqual(self.connect("offsets", "report").rows, [["orders", "0", "-", "3"]])
         self.connect("resume", "report")
         self.wait_for_status("Note: The sink skips records of orders")
+        self.wait_for_status("empty its target to avoid duplicates")
         self.connect("stop", "report")
         beyond = {"partition": {"kafka_topic": "orders", "kafka_partition": 0}, "offset": {"kafka_offset": 9}}
         accepted = self.worker.ask("PATCH", "/connectors/report/offsets", {"offsets": [beyond]})

@@ -74,8 +74,9 @@ void sink_topic_notes::publish_skipped() {
   if (skipped_until_.empty()) return status_.set_note(note::skipped, "");
   status_.set_note(
       note::skipped,
-      fmt::format("The sink skips records of {}, because the position in its target says that they were written. To "
-                  "write them again, stop the connector, run 'moldau connect offsets {} --reset', and resume it",
+      fmt::format("The sink skips records of {}, because the position in its target says that they were written. "
+                  "That is normal after a crash, and needs no action. To write all records again, stop the connector, "
+                  "empty its target to avoid duplicates, run 'moldau connect offsets {} --reset', and resume it",
                   skipped_until_.begin()->first.topic, env_.id.connector));
 }
 
