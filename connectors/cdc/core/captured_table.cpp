@@ -3,6 +3,7 @@
 #include <set>
 
 #include "common/assert.hpp"
+#include "data/opt_in_settings.hpp"
 
 namespace moldau::connectors::cdc {
 
@@ -230,10 +231,11 @@ void captured_table::admit(std::span<const value> row) {
     if (!row[column].is_null()) continue;
     schema& type = field_schemas_[column];
     if (type.is_optional()) {
-      setup_.warn("The column " + id().text() + "." + columns()[column].name +
-                  " holds NULL and has a default. A named JsonConverter, and transforms such as Cast, write the "
-                  "default instead, unless "
-                  "they have replace.null.with.default=false");
+      if (!setup_.options.all.flag(data::opt_in::keep_nulls)) {
+        setup_.warn("The column " + id().text() + "." + columns()[column].name +
+                    " holds NULL and has a default. A named JsonConverter, and transforms such as Cast, write the "
+                    "default instead, unless they have replace.null.with.default=false");
+      }
     } else {
       schema_parts parts = type.parts();
       parts.is_optional = true;

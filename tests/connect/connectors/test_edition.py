@@ -186,6 +186,13 @@ class Rows(EditionTest):
         self.assertEqual((whole["d"], whole["s"]), (["2024-02-29", None], ["2024-01-02T03:04:05.123456"]))
         self.assertEqual(self.postgres_rows("numbers")[0]["d"], [19782, None])
 
+    def test_only_a_source_without_the_edition_warns_of_a_null_with_a_default(self):
+        self.postgres.run("CREATE TABLE states (id int PRIMARY KEY, state text DEFAULT 'new');"
+                          "INSERT INTO states VALUES (1, NULL)", "shop")
+        for more in ({}, EDITION):
+            done = self.check(self.capturing_source("states") | more, "-n", 1)
+            self.assertEqual((done.code, "holds NULL" in done.err), (0, not more), done.err)
+
 
 class Operation(EditionTest):
     def test_an_outage_is_waited_out_also_at_the_start(self):
