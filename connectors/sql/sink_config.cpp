@@ -224,6 +224,7 @@ sink_options sink_options::from(const settings& with) {
   if (with.has("clear.missing.fields")) out.clears_missing_fields = with.flag("clear.missing.fields");
   out.omits_stand_in_defaults = with.flag(data::opt_in::keep_nulls);
   out.keeps_nested_times = with.flag(data::opt_in::typed_values);
+  out.checks_masked_keys = with.flag(data::opt_in::strict_masks) && !with.list("transforms").empty();
   out.opens_events = !out.evolves && out.value_fields.empty() && data::allows_implicit_rows(with);
   const auto is = [&](std::string_view key, std::string_view name) {
     return connect::detail::equals_without_case(connect::detail::trim(with.text(key)), name);

@@ -46,6 +46,8 @@ struct sink_options {
   /// `quote.sql.identifiers=never`.
   bool folds_names = false;
   bool may_round = false;
+  /// A transform may have masked a field whose column gets the record's key.
+  bool checks_masked_keys = false;
   /// Dates and times in arrays and structures keep their meaning.
   bool keeps_nested_times = false;
   /// A new column gets no default that may stand for a function such as now().

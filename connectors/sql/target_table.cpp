@@ -143,11 +143,38 @@ bool may_have_stand_in_default(const connect::schema& type) {
   return given.text().starts_with("1970-01-01") || given.text().starts_with("00:00:00");
 }
 
+/// Nothing for other values than texts and whole numbers, whose forms may differ without a change of their meaning.
+std::optional<std::string> comparable_text(const value& one) {
+  if (one.kind() == value_kind::string) return std::string(one.text());
+  if (one.kind() < value_kind::int8 || one.kind() > value_kind::int64) return std::nullopt;
+  return std::to_string(one.integer());
+}
+
+/// A column gets the key's field rather than the value's, which would undo a mask.
+result<void> check_masked_keys(const record_layout& layout, const record& one, const sink_options& options) {
+  using origin = layout_field::origin;
+  for (std::size_t i = 0; i < layout.fields().size(); ++i) {
+    const layout_field& field = layout.fields()[i];
+    if (!field.is_key || (field.from != origin::key && field.from != origin::key_field)) continue;
+    if (field.type && field.type.name().starts_with("io.debezium.time.")) continue;
+    const auto in_value = comparable_text(one.value[field.name]);
+    const auto in_key = comparable_text(layout.value_of(one, options, i));
+    if (!in_value || !in_key || in_value == in_key) continue;
+    return fatal("After the transforms, the field " + field.name +
+                 " differs between the record's key and its value. Its column would get the key's, which undoes a "
+                 "mask. Change the key in the same way, or take the row's key from the value with "
+                 "pk.mode=record_value, pk.fields and delete.enabled=false. To write the key's, set "
+                 "moldau.strict.masks=false");
+  }
+  return {};
+}
+
 }  // namespace
 
 result<void> row_statement::convert(const database& to, const record_layout& layout, const record& one,
                                     const sink_options& options, row& out) const {
   MOLDAU_CONNECTOR_ASSERT(columns.size() == parameters.size());
+  if (options.checks_masked_keys) MOLDAU_TRY(check_masked_keys(layout, one, options));
   out.clear();
   out.reserve(parameters.size());
   for (std::size_t i = 0; i < parameters.size(); ++i) {

@@ -193,6 +193,20 @@ class Rows(EditionTest):
             done = self.check(self.capturing_source("states") | more, "-n", 1)
             self.assertEqual((done.code, "holds NULL" in done.err), (0, not more), done.err)
 
+    def test_the_key_never_overwrites_a_masked_field(self):
+        self.tool("produce", "logins", "-K", "\t", stdin='{"email":"a@b"}\t{"email":"a@b","name":"Ada"}\n')
+        sink = self.sqlite_sink("logins", "logins") | UPSERTS | EDITION
+        hashed = transform("Sql", query="SELECT * REPLACE (sha256(email) AS email) FROM record")
+        for change in (transform("MaskField$Value", fields="email", replacement="x"), hashed):
+            self.assertIn("undoes a mask", self.check(sink | change).err)
+        self.assertEqual(self.check(sink | transform("MaskField$Value", fields="name")).code, 0)
+        self.create("logins", sink | hashed)
+        self.wait_for_status("logins", "FAILED", "undoes a mask")
+        self.assertEqual(self.sqlite_rows("logins"), [])
+        self.create("hashed", self.sqlite_sink("logins", "hashed") | UPSERTS | EDITION | hashed
+                    | {"pk.mode": "record_value", "pk.fields": "email", "delete.enabled": "false"})
+        self.until("the hash arrives", lambda: [len(row["email"]) for row in self.sqlite_rows("hashed")] == [64])
+
 
 class Operation(EditionTest):
     def test_an_outage_is_waited_out_also_at_the_start(self):
