@@ -400,7 +400,14 @@ result<const plugin*> plugins::find_connector(std::string_view name) {
   std::string why = fmt::format(
       "Failed to find any class that implements Connector and which name matches {}, available connectors are: {}",
       name, known.empty() ? std::string("none") : fmt::format("{}", fmt::join(known, ", ")));
-  why += "\n" + search_advice();
+  if (name == "io.debezium.connector.jdbc.JdbcSinkConnector") {
+    why +=
+        "\nUse the SQL sink, io.confluent.connect.jdbc.JdbcSinkConnector, with moldau.edition=2027. It has "
+        "connection.user for connection.username, pk.mode and pk.fields for primary.key.*, and auto.create and "
+        "auto.evolve for schema.evolution";
+  } else {
+    why += "\n" + search_advice();
+  }
   for (const std::string& one : problems()) why += "\n" + one;
   return fail(errc::not_found, std::move(why));
 }

@@ -207,6 +207,10 @@ class Rows(EditionTest):
                     | {"pk.mode": "record_value", "pk.fields": "email", "delete.enabled": "false"})
         self.until("the hash arrives", lambda: [len(row["email"]) for row in self.sqlite_rows("hashed")] == [64])
 
+    def test_debeziums_sink_is_refused_with_a_pointer_to_the_sql_sink(self):
+        done = self.check({"connector.class": "io.debezium.connector.jdbc.JdbcSinkConnector", "topics": "any"})
+        self.assertIn("Use the SQL sink", done.err)
+
 
 class Operation(EditionTest):
     def test_an_outage_is_waited_out_also_at_the_start(self):
