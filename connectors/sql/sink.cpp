@@ -39,6 +39,12 @@ bool holds_same_values(column one, const column& other) {
   return one == other;
 }
 
+/// By the English messages of PostgreSQL, MariaDB and MySQL. It only chooses advice.
+bool is_not_null_violation(std::string_view message) {
+  return message.contains("violates not-null constraint") || message.contains("doesn't have a default value") ||
+         message.contains("cannot be null");
+}
+
 /// How often another task may be ahead within one `put`.
 constexpr int most_rounds = 10;
 /// Other changes of a table than those of the written columns are noticed after this time.
@@ -775,7 +781,11 @@ result<void> sql_sink_task::write_one_by_one(std::span<const pending_row> rows) 
       MOLDAU_TRY_ASSIGN(const bool is_record_at_fault, takes_other_rows(one, rows));
       if (!is_record_at_fault) return written;
     }
-    MOLDAU_TRY(context_->report(*one.from, {row_refused, place_of(*one.from) + ": " + written.error().message}));
+    std::string why = place_of(*one.from) + ": " + written.error().message;
+    if (!options_.drops_not_null && is_not_null_violation(why)) {
+      why += ". If the source has dropped that column or its NOT NULL, set auto.drop.not.null=true";
+    }
+    MOLDAU_TRY(context_->report(*one.from, {row_refused, std::move(why)}));
   }
   return {};
 }

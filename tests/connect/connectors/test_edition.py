@@ -211,6 +211,15 @@ class Rows(EditionTest):
         done = self.check({"connector.class": "io.debezium.connector.jdbc.JdbcSinkConnector", "topics": "any"})
         self.assertIn("Use the SQL sink", done.err)
 
+    def test_the_error_for_a_dropped_required_column_has_advice_that_works(self):
+        self.postgres.run("CREATE TABLE narrow (id int, dropped int NOT NULL)", "copies")
+        self.produce("narrow", '{"id":1}')
+        sink = self.postgres_sink("narrow", "narrow") | EDITION
+        self.create("narrow", sink)
+        self.wait_for_status("narrow", "FAILED", "auto.drop.not.null=true")
+        self.worker.create("narrow", sink | {"auto.drop.not.null": "true"})
+        self.until("the row arrives", lambda: self.postgres_rows("narrow") == [{"id": 1, "dropped": None}])
+
 
 class Operation(EditionTest):
     def test_an_outage_is_waited_out_also_at_the_start(self):
