@@ -112,7 +112,11 @@ result<transform_chain> transform_chain::make(plugins& known, const properties& 
     if (all.flag(data::opt_in::keep_nulls)) {
       made.change = keep_tombstones(std::move(made.change), made.class_name, with, earlier_fields);
       if (all.has(marks_deletions_key)) {
-        made.change = keep_marked_deletions(std::move(made.change), **type, own);
+        const bool extracts_row = made.class_name.ends_with("ExtractNewRecordState") ||
+                                  (made.class_name.ends_with("ExtractField$Value") && with.text("field") == "after");
+        made.change = extracts_row && all.flag(data::opt_in::rows)
+                          ? std::make_unique<deletion_marking>(std::move(made.change))
+                          : keep_marked_deletions(std::move(made.change), **type, own);
         made.batches = dynamic_cast<batch_transform*>(made.change.get());
       }
     }

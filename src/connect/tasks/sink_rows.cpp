@@ -121,7 +121,9 @@ sink_rows::sink_rows(const sink_declaration& sink, const settings& config, std::
   // Debezium's transforms need whole events.
   const auto reads_events = [&](const std::string& name) {
     const std::string_view type = config.text("transforms." + name + ".type");
-    return type.contains("ExtractNew") || type.contains("EventRouter");
+    const bool extracts_row = type.ends_with("ExtractField$Value") && config.flag(data::opt_in::rows) &&
+                              config.text("transforms." + name + ".field") == "after";
+    return extracts_row || type.contains("ExtractNew") || type.contains("EventRouter");
   };
   may_open_ =
       is_wanted_ ? std::ranges::none_of(config.list("transforms"), reads_events) : data::allows_implicit_rows(config);

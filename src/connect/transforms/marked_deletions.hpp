@@ -56,6 +56,26 @@ class deletion_keeper : public transform {
   std::unique_ptr<transform> inner_;
 };
 
+/// For the transforms that take the row out of a change event. Their tombstone would not tell which row is deleted.
+class deletion_marking : public transform {
+ public:
+  explicit deletion_marking(std::unique_ptr<transform> inner) : inner_(std::move(inner)) {}
+  result<void> configure(const settings& with) override { return inner_->configure(with); }
+
+  result<std::optional<record>> apply(record in) override {
+    const bool deletes = in.value.is_null() || in.value["op"].text() == "d";
+    MOLDAU_TRY_ASSIGN(std::optional<record> out, inner_->apply(std::move(in)));
+    if (!out || !deletes || !out->value.is_null()) return out;
+    out->value_schema = out->key_schema;
+    out->value = out->key;
+    restore_deletion(*out, value::map({{deletion_marker, true}}));
+    return out;
+  }
+
+ private:
+  std::unique_ptr<transform> inner_;
+};
+
 /// For the Sql transform. A deletion lacks the fields that a condition needs, so it gets the query without its WHERE.
 class query_deletion_keeper : public batch_transform {
  public:

@@ -123,10 +123,13 @@ class Rows(EditionTest):
                     | {"table.include.list": "public.gone"})
         self.create("early", self.sqlite_sink("early.public.gone", "early") | UPSERTS | EDITION)
         names = [*changes, "early"]
+        self.create("gone-file", self.file_sink(topic, "gone") | changes["unwrapped"] | EDITION)
         self.until("the rows arrive", lambda: all(len(self.sqlite_rows(name)) == 2 for name in names))
         self.postgres.run("DELETE FROM gone WHERE id = 2", "shop")
         for name in names:
             self.until(f"{name} loses the row", lambda name=name: [row["id"] for row in self.sqlite_rows(name)] == [1])
+        self.until("the file has the deletion", lambda: self.file_rows("gone")[-1:] == [{"id": 2, "__deleted": True}])
+        self.assertNotIn(None, self.file_rows("gone"))
         sink = self.sqlite_sink(topic, "unknown") | UPSERTS | EDITION
         self.assertIn("its key has no field email", self.check(sink | transform("ValueToKey", fields="email")).err)
         cast = {"transforms": "c,t", "transforms.c.type": "org.apache.kafka.connect.transforms.Cast$Value",
@@ -219,6 +222,15 @@ class Rows(EditionTest):
         self.wait_for_status("narrow", "FAILED", "auto.drop.not.null=true")
         self.worker.create("narrow", sink | {"auto.drop.not.null": "true"})
         self.until("the row arrives", lambda: self.postgres_rows("narrow") == [{"id": 1, "dropped": None}])
+
+    def test_a_sink_may_extract_the_row_itself(self):
+        event = {"op": "c", "source": {"connector": "postgresql"}, "before": None, "after": {"id": 1}}
+        deletion = event | {"op": "d", "before": {"id": 1}, "after": None}
+        self.tool("produce", "events", "-K", "\t",
+                  stdin="".join(f'{{"id":1}}\t{json.dumps(one)}\n' for one in (event, deletion)))
+        done = self.check(self.file_sink("events", "events") | transform("ExtractField$Value", field="after") | EDITION)
+        self.assertEqual([json.loads(line)["value"] for line in done.out.splitlines()],
+                         [{"id": 1}, {"id": 1, "__deleted": True}], done.err)
 
 
 class Operation(EditionTest):
