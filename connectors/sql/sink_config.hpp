@@ -46,6 +46,12 @@ struct sink_options {
   /// `quote.sql.identifiers=never`.
   bool folds_names = false;
   bool may_round = false;
+  /// A transform may have masked a field whose column gets the record's key.
+  bool checks_masked_keys = false;
+  /// Dates and times in arrays and structures keep their meaning.
+  bool keeps_nested_times = false;
+  /// A new column gets no default that may stand for a function such as now().
+  bool omits_stand_in_defaults = false;
   /// `unavailable.value.placeholder`.
   data::value_placeholder placeholder;
 

@@ -7,6 +7,7 @@
 #include "column_fit.hpp"
 #include "common/assert.hpp"
 #include "common/padded_number.hpp"
+#include "data/logical_types.hpp"
 #include "data/wrapped_rows.hpp"
 #include "debezium_types.hpp"
 
@@ -59,7 +60,9 @@ result<value> column_parameter(const database& to, value given, const layout_fie
       given = to.instant_text(us);
     }
   }
-  if (is_debezium_type(field.type)) {
+  if (options.keeps_nested_times && is_nested(given) && into.type == column_type::text) {
+    given = data::to_readable(given.type() ? given.type() : field.type, given);
+  } else if (is_debezium_type(field.type)) {
     MOLDAU_TRY_ASSIGN(given, from_debezium_type(given, field.type, into, options.may_round));
   }
   const bool is_number_column = into.type >= column_type::int8 && into.type <= column_type::numeric;
@@ -83,15 +86,26 @@ bool has_change_event_fields(const record_layout& layout) {
   return has_field("after") && has_field("source") && has_field("op");
 }
 
+/// The schema by which the type of a field's new column is chosen.
+schema new_column_schema(const database& to, const schema& type, const sink_options& options) {
+  if (!options.keeps_nested_times || !is_debezium_type(type) || type.type() != schema_type::array) {
+    return column_schema_for(type, to.has_time_types());
+  }
+  schema_parts parts = type.parts();
+  parts.items = column_schema_for(type.items(), to.has_time_types());
+  parts.default_value.reset();
+  return schema(parts);
+}
+
 /// Describes the column that will be made for a field, as far as `database::fit` needs it.
-column planned_column(const database& to, const layout_field& field) {
-  schema type = column_schema_for(field.type, to.has_time_types());
+column planned_column(const database& to, const layout_field& field, const sink_options& options) {
+  schema type = new_column_schema(to, field.type, options);
   column out{.name = field.name, .type = column_type::text, .declared = to.type_for(type, false)};
   if (out.declared.ends_with("[]")) {
     out.dimensions = 1;
     type = schema(type.items());
   }
-  out.has_zone = out.declared == "TIMESTAMPTZ";
+  out.has_zone = out.declared.starts_with("TIMESTAMPTZ");
   if (type.name() == date_name) {
     out.type = column_type::date;
   } else if (type.name() == time_name || type.name() == timestamp_name) {
@@ -111,7 +125,7 @@ column planned_column(const database& to, const layout_field& field) {
 result<std::string> default_clause(const database& to, const layout_field& field, const sink_options& options) {
   const value given = field.type.default_value().value_or(value());
   if (given.is_null()) return std::string();
-  const column into = planned_column(to, field);
+  const column into = planned_column(to, field, options);
   const result<value> fitted = column_parameter(to, given, field, into, options);
   if (!fitted) return bad_data(fitted.error().message + ". That is the field's default: add the column yourself");
   const std::string literal = to.default_literal(*fitted, into);
@@ -129,11 +143,38 @@ bool may_have_stand_in_default(const connect::schema& type) {
   return given.text().starts_with("1970-01-01") || given.text().starts_with("00:00:00");
 }
 
+/// Nothing for other values than texts and whole numbers, whose forms may differ without a change of their meaning.
+std::optional<std::string> comparable_text(const value& one) {
+  if (one.kind() == value_kind::string) return std::string(one.text());
+  if (one.kind() < value_kind::int8 || one.kind() > value_kind::int64) return std::nullopt;
+  return std::to_string(one.integer());
+}
+
+/// A column gets the key's field rather than the value's, which would undo a mask.
+result<void> check_masked_keys(const record_layout& layout, const record& one, const sink_options& options) {
+  using origin = layout_field::origin;
+  for (std::size_t i = 0; i < layout.fields().size(); ++i) {
+    const layout_field& field = layout.fields()[i];
+    if (!field.is_key || (field.from != origin::key && field.from != origin::key_field)) continue;
+    if (field.type && field.type.name().starts_with("io.debezium.time.")) continue;
+    const auto in_value = comparable_text(one.value[field.name]);
+    const auto in_key = comparable_text(layout.value_of(one, options, i));
+    if (!in_value || !in_key || in_value == in_key) continue;
+    return fatal("After the transforms, the field " + field.name +
+                 " differs between the record's key and its value. Its column would get the key's, which undoes a "
+                 "mask. Change the key in the same way, or take the row's key from the value with "
+                 "pk.mode=record_value, pk.fields and delete.enabled=false. To write the key's, set "
+                 "moldau.strict.masks=false");
+  }
+  return {};
+}
+
 }  // namespace
 
 result<void> row_statement::convert(const database& to, const record_layout& layout, const record& one,
                                     const sink_options& options, row& out) const {
   MOLDAU_CONNECTOR_ASSERT(columns.size() == parameters.size());
+  if (options.checks_masked_keys) MOLDAU_TRY(check_masked_keys(layout, one, options));
   out.clear();
   out.reserve(parameters.size());
   for (std::size_t i = 0; i < parameters.size(); ++i) {
@@ -201,7 +242,7 @@ result<std::optional<record>> target_table::open_event(database& to, const recor
 
 result<std::string> target_table::column_text(const database& to, const layout_field& field,
                                               const sink_options& options) const {
-  std::string type = field.type ? to.type_for(column_schema_for(field.type, to.has_time_types()), field.is_key) : "";
+  std::string type = field.type ? to.type_for(new_column_schema(to, field.type, options), field.is_key) : "";
   if (type.empty()) {
     return bad_data("The field " + field.name + " has a type for which " + name_.full() + " can't have a column");
   }
@@ -237,7 +278,7 @@ result<void> target_table::create(database& to, const record_layout& layout, con
     defaulted_columns_ = std::vector<std::string>();
     std::vector<std::string>& primary_key = unique_keys_.emplace(1).front();
     for (const layout_field& one : layout.fields()) {
-      if (one.type) columns_->push_back(planned_column(to, one));
+      if (one.type) columns_->push_back(planned_column(to, one, options));
       if (one.is_key) primary_key.push_back(one.name);
     }
     return {};
@@ -264,6 +305,14 @@ result<void> target_table::extend(database& to, const std::vector<const layout_f
                       ", and it can't be added, because it belongs to the key. If the source's key has changed, change "
                       "the table in the same way");
     }
+    if (options.omits_stand_in_defaults && may_have_stand_in_default(described.type)) {
+      schema_parts parts = described.type.parts();
+      parts.default_value.reset();
+      parts.is_optional = true;
+      described.type = schema(parts);
+      warnings_.push_back("Earlier rows of " + name_.full() + " have NULL in the new column " + one->name +
+                          " until the source sends them again, because the source may compute its default");
+    }
     const bool lacks_earlier_values = !described.type.is_optional() && !described.type.default_value();
     if (lacks_earlier_values) described.type = described.type.optional();
     MOLDAU_TRY_ASSIGN(const std::string text, column_text(to, described, options));
@@ -271,7 +320,7 @@ result<void> target_table::extend(database& to, const std::vector<const layout_f
     const std::string statement = "ALTER TABLE " + to.quoted(name_) + " ADD " + text + otherwise;
     if (show_change_) {
       show_change_(statement);
-      columns_->push_back(planned_column(to, described));
+      columns_->push_back(planned_column(to, described, options));
       continue;
     }
     const result<void> made = to.run(statement);

@@ -10,7 +10,9 @@
 #include "connect/converters/auto_converter.hpp"
 #include "connect/transforms/batch_transform.hpp"
 #include "connect/transforms/field_protection.hpp"
+#include "connect/transforms/marked_deletions.hpp"
 #include "connect/transforms/surprises.hpp"
+#include "connect/transforms/tombstones.hpp"
 #include "data/opt_in_settings.hpp"
 #include "moldau/connect/drop.hpp"
 
@@ -41,6 +43,35 @@ void inherit_settings(const settings& connector, properties& transform) {
   }
 }
 
+/// Wraps those of Kafka's transforms that would refuse a tombstone or give it a value.
+std::unique_ptr<transform> keep_tombstones(std::unique_ptr<transform> change, std::string_view class_name,
+                                           const settings& with, const std::string& earlier_fields) {
+  constexpr std::string_view package = "org.apache.kafka.connect.transforms.";
+  const std::string_view name = class_name.starts_with(package) ? class_name.substr(package.size()) : "";
+  if (name == "ValueToKey") {
+    return std::make_unique<tombstone_rekeying>(std::move(change), with.list("fields"), earlier_fields);
+  }
+  if (name != "MaskField$Value" && name != "HeaderFrom$Value" && name != "HoistField$Value") return change;
+  return std::make_unique<tombstone_bypass>(std::move(change));
+}
+
+/// A transform whose settings name the marker decides about deletions itself.
+std::unique_ptr<transform> keep_marked_deletions(std::unique_ptr<transform> change, const plugin& type,
+                                                 const properties& own) {
+  if (std::ranges::any_of(own, [](const auto& one) { return one.second.contains(deletion_marker); })) return change;
+  if (dynamic_cast<batch_transform*>(change.get()) == nullptr) {
+    return std::make_unique<deletion_keeper>(std::move(change));
+  }
+  const auto make = [&type, own](std::string_view query) -> result<std::unique_ptr<transform>> {
+    properties given = own;
+    given["query"] = query;
+    std::unique_ptr<transform> out = type.make_transform();
+    MOLDAU_TRY(out->configure(settings(type.definition(), std::move(given))));
+    return out;
+  };
+  return std::make_unique<query_deletion_keeper>(std::move(change), own.at("query"), make);
+}
+
 }  // namespace
 
 properties with_prefix(const properties& all, std::string_view prefix) {
@@ -54,6 +85,7 @@ properties with_prefix(const properties& all, std::string_view prefix) {
 result<transform_chain> transform_chain::make(plugins& known, const properties& config) {
   transform_chain out;
   const settings all({}, config);
+  std::string earlier_fields;
   for (const std::string& name : all.list("transforms")) {
     properties own = with_prefix(config, fmt::format("transforms.{}.", name));
     inherit_settings(all, own);
@@ -76,6 +108,20 @@ result<transform_chain> transform_chain::make(plugins& known, const properties& 
     const auto* const protection = dynamic_cast<const field_protection*>(made.change.get());
     if (protection != nullptr && !protection->protected_fields().empty()) {
       made.masks.emplace(name, made.class_name, *protection, all);
+    }
+    if (all.flag(data::opt_in::keep_nulls)) {
+      made.change = keep_tombstones(std::move(made.change), made.class_name, with, earlier_fields);
+      if (all.has(marks_deletions_key)) {
+        const bool extracts_row = made.class_name.ends_with("ExtractNewRecordState") ||
+                                  (made.class_name.ends_with("ExtractField$Value") && with.text("field") == "after");
+        made.change = extracts_row && all.flag(data::opt_in::rows)
+                          ? std::make_unique<deletion_marking>(std::move(made.change))
+                          : keep_marked_deletions(std::move(made.change), **type, own);
+        made.batches = dynamic_cast<batch_transform*>(made.change.get());
+      }
+    }
+    for (const std::string_view key : {"field", "fields", "spec", "renames", "query"}) {
+      earlier_fields += fmt::format(" {}", with.text(key));
     }
     made.is_negated = with.flag("negate");
     if (const std::string_view condition = with.text("predicate"); !condition.empty()) {
