@@ -240,6 +240,12 @@ rt::task<void> consumer::impl::leave_group(std::shared_ptr<group_subscription> g
   lose_all();
   co_await group->session->leave("the consumer was unsubscribed", false);
   co_await group->session->stopped();
+  // The listener hears of lost partitions only while this call lasts, or at a later poll.
+  const rt::time_point until = attending_until_.value_or(runtime_.world().now());
+  const auto timer = runtime_.world().post_at(until, [weak = weak_from_this()] {
+    if (const auto self = weak.lock()) self->news_.notify_all();
+  });
+  while (is_telling() && !is_closing() && runtime_.world().now() < until) co_await news_.wait();
 }
 
 rt::task<result<std::vector<topic_partition>>> consumer::impl::assignment() {

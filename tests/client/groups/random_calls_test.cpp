@@ -345,7 +345,7 @@ TEST_P(RandomCalls, KeepTheConsumersPromises) {
 
 std::uint64_t random_call_seeds() {
   const char* wanted = std::getenv("MOLDAU_GROUP_SEEDS");  // NOLINT(concurrency-mt-unsafe): no other thread runs
-  return wanted == nullptr ? 4 : std::strtoull(wanted, nullptr, 10);
+  return wanted == nullptr ? 10 : std::strtoull(wanted, nullptr, 10);
 }
 
 INSTANTIATE_TEST_SUITE_P(, RandomCalls,
