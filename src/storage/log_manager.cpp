@@ -108,7 +108,7 @@ rt::task<void> log_manager::make_cores() {
         core->sync.push_back(std::make_unique<sync_group>(view, options_.storage, [this, &on, index](const error& why) {
           on.on_core(world_.core()).post([this, index, why] { fail_directory(index, why); });
         }));
-        core->sync.back()->limit().count_writers_in(directory->writers);
+        core->sync.back()->limit().share_directory(directory->load);
         // Without `log.flush.ack`, no acknowledgement waits for a sync.
         if (!options_.storage.write_while_syncing) core->sync.back()->report_syncs_to(directory->scheduler);
         if (const auto size = options_.storage.journal_bytes) core->sync.back()->use_journal(directory->path, size);

@@ -185,7 +185,7 @@ class log_manager {
   [[nodiscard]] bool is_hung(std::size_t index) const;
   /// When the oldest round began that acknowledgements wait for in this directory, on any core.
   [[nodiscard]] std::optional<rt::time_point> oldest_sync_start(std::size_t index) const;
-  [[nodiscard]] const waiting_writers& writers_of(std::size_t index) const;
+  [[nodiscard]] const directory_load& load_of(std::size_t index) const;
   [[nodiscard]] bool is_stalled(std::size_t index) const;
   /// Starts `work`, and returns its result, or `kafka_storage_error` as soon as one of the directories is hung.
   [[nodiscard]] rt::task<result<void>> unless_hung(std::size_t directory, disk_task work,

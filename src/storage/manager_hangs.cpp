@@ -36,8 +36,8 @@ std::optional<rt::time_point> log_manager::oldest_sync_start(std::size_t index) 
   return directories_[index]->scheduler.oldest_sync_start();
 }
 
-const waiting_writers& log_manager::writers_of(std::size_t index) const {
-  return directories_[index]->writers;
+const directory_load& log_manager::load_of(std::size_t index) const {
+  return directories_[index]->load;
 }
 
 bool log_manager::is_stalled(std::size_t index) const {

@@ -29,7 +29,7 @@ struct log_manager::directory_state {
 
   rt::worker_group& workers;
   disk_scheduler scheduler;
-  waiting_writers writers;
+  directory_load load;
   unreadable_logs unreadable;
   std::string path;
   /// The path with a trailing slash.

@@ -21,6 +21,11 @@ std::uint64_t counted_part(std::uint64_t log_bytes) {
   return log_bytes - std::min(log_bytes, unsynced_limit::free_bytes_per_log);
 }
 
+/// The bytes that the same rate gives in another time.
+std::uint64_t scale(std::uint64_t bytes, rt::duration measured, rt::duration wanted) {
+  return static_cast<std::uint64_t>(static_cast<double>(bytes) * (std::chrono::duration<double>(wanted) / measured));
+}
+
 }  // namespace
 
 struct unsynced_limit::waiter {
@@ -41,9 +46,21 @@ void unsynced_limit::count_overload_in(std::atomic<int>& into) {
 
 std::uint64_t unsynced_limit::limit_bytes() const {
   // Old rates expire even if no round ends, so a disk that has suddenly slowed down doesn't keep its limit.
-  const rt::duration age = world_.now() - period_start_;
-  return std::max(
-      {floor_bytes_, age < 2 * backlog_time_ ? earned_bytes_ : 0, age < backlog_time_ ? earned_before_bytes_ : 0});
+  const rt::duration age = world_.now() - period_start_.at;
+  const std::uint64_t earned =
+      std::max(age < 2 * backlog_time_ ? earned_bytes_ : 0, age < backlog_time_ ? earned_before_bytes_ : 0);
+  // The disk achieves at least this core's rate, and at least the rate of all cores together.
+  const std::uint64_t for_all = std::max(earned, directory_limit_bytes());
+  const std::uint64_t of_others = load_->counted_bytes.load(std::memory_order_relaxed) - counted_bytes_;
+  // The floor also ensures that a waiting writer's own core has a round, whose end wakes it.
+  return std::max(floor_bytes_, std::min(earned, for_all - std::min(for_all, of_others)));
+}
+
+/// The bytes that all cores have lately synced in `backlog_time_`.
+std::uint64_t unsynced_limit::directory_limit_bytes() const {
+  const rt::duration time = std::max(world_.now() - previous_period_start_.at, backlog_time_);
+  return scale(load_->synced_bytes.load(std::memory_order_relaxed) - previous_period_start_.synced_bytes, time,
+               backlog_time_);
 }
 
 bool unsynced_limit::is_reached() const {
@@ -63,23 +80,25 @@ rt::task<bool> unsynced_limit::await_turn(std::function<bool()> gives_up) {
   MOLDAU_ASSERT(!is_lifted_ && (counted_bytes_ > 0 || !waiters_.empty()));
   waiter self;
   const auto place = waiters_.insert(waiters_.end(), &self);
-  if (writers_ != nullptr) {
-    ++writers_->now;
-    ++writers_->ever;
-  }
+  ++load_->waiting_writers;
+  ++load_->waits;
   while (!self.has_turn && !(gives_up && gives_up())) {
     const auto timer =
         gives_up ? world_.post_at(world_.now() + give_up_interval, [&self] { self.wake.notify_all(); }) : nullptr;
     co_await self.wake.wait();
   }
-  if (writers_ != nullptr) --writers_->now;
+  --load_->waiting_writers;
   if (!self.has_turn) waiters_.erase(place);
   co_return self.has_turn;
 }
 
 void unsynced_limit::update_log(std::uint64_t bytes_before, std::uint64_t bytes_now) {
   MOLDAU_ASSERT(counted_bytes_ >= counted_part(bytes_before));
-  counted_bytes_ = counted_bytes_ - counted_part(bytes_before) + counted_part(bytes_now);
+  // A decrease wraps around.
+  if (const std::uint64_t change = counted_part(bytes_now) - counted_part(bytes_before); change != 0) {
+    counted_bytes_ += change;
+    load_->counted_bytes.fetch_add(change, std::memory_order_relaxed);
+  }
   if (bytes_now <= bytes_before || !is_reached()) return;
   last_reached_ = world_.now();
   set_overloaded(true);
@@ -87,14 +106,16 @@ void unsynced_limit::update_log(std::uint64_t bytes_before, std::uint64_t bytes_
 
 void unsynced_limit::end_round(std::uint64_t bytes, rt::time_point since) {
   const rt::time_point now = world_.now();
-  if (const rt::duration age = now - period_start_; age >= backlog_time_) {
-    earned_before_bytes_ = age < 2 * backlog_time_ ? earned_bytes_ : 0;
+  const progress reached{now, load_->synced_bytes.fetch_add(bytes, std::memory_order_relaxed) + bytes};
+  if (const rt::duration age = now - period_start_.at; age >= backlog_time_) {
+    const bool is_recent = age < 2 * backlog_time_;
+    earned_before_bytes_ = is_recent ? earned_bytes_ : 0;
     earned_bytes_ = 0;
-    period_start_ = now;
+    previous_period_start_ = is_recent ? period_start_ : reached;
+    period_start_ = reached;
   }
   // Not the sync's own duration: the disk may have written most of the bytes during the previous sync.
-  const double speed = std::chrono::duration<double>(backlog_time_) / std::max(now - since, measured_time_min);
-  earned_bytes_ = std::max(earned_bytes_, static_cast<std::uint64_t>(static_cast<double>(bytes) * speed));
+  earned_bytes_ = std::max(earned_bytes_, scale(bytes, std::max(now - since, measured_time_min), backlog_time_));
   if (!waiters_.empty()) last_reached_ = now;
   admit_waiters();
   if (now - last_reached_ >= 2 * backlog_time_ && !is_reached()) set_overloaded(false);

@@ -11,17 +11,20 @@
 
 namespace moldau::storage {
 
-/// The writers that wait for one directory's limits, on all cores.
-struct waiting_writers {
-  std::atomic<int> now = 0;
-  std::atomic<std::uint64_t> ever = 0;
+/// The totals of one directory's limits, over all cores.
+struct directory_load {
+  std::atomic<int> waiting_writers = 0;
+  std::atomic<std::uint64_t> waits = 0;
+  /// The unsynced bytes that count against the limits.
+  std::atomic<std::uint64_t> counted_bytes = 0;
+  std::atomic<std::uint64_t> synced_bytes = 0;
 };
 
 /// Limits the bytes that the logs of one core and directory have taken, but not yet made durable.
 ///
-/// The limit is what the disk syncs in `backlog_time`, at the best rate of the last few rounds. Each core measures its
-/// own rounds, so the cores' limits add up to the disk's. Without a recent round it is a small floor, from which a fast
-/// disk raises it within a round or two.
+/// The limit is what the disk syncs in `backlog_time`, at the best rate of this core's last few rounds. A core that was
+/// alone on the disk has measured all of its bandwidth, so the other cores' unsynced bytes count too. Without a recent
+/// round the limit is a small floor, from which a fast disk raises it within a round or two.
 ///
 /// Writers ask before they append, and wait in the order of their arrival. The last one may exceed the limit by its own
 /// size. They wait only for syncs, which need neither the memory for requests nor another node.
@@ -37,8 +40,8 @@ class unsynced_limit {
   unsynced_limit(const unsynced_limit&) = delete;
   unsynced_limit& operator=(const unsynced_limit&) = delete;
 
-  /// `into` outlives this object.
-  void count_writers_in(waiting_writers& into) { writers_ = &into; }
+  /// Call it before the first write. `load` outlives this object.
+  void share_directory(directory_load& load) { load_ = &load; }
   /// Adds 1 to `into` from when the limit is reached until a little after the last wait.
   void count_overload_in(std::atomic<int>& into);
 
@@ -61,6 +64,13 @@ class unsynced_limit {
  private:
   struct waiter;
 
+  /// The directory's synced bytes at some time.
+  struct progress {
+    rt::time_point at{};
+    std::uint64_t synced_bytes = 0;
+  };
+
+  [[nodiscard]] std::uint64_t directory_limit_bytes() const;
   [[nodiscard]] bool is_reached() const;
   void admit_waiters();
   void set_overloaded(bool is_overloaded);
@@ -72,13 +82,15 @@ class unsynced_limit {
   /// The best limits that the rounds of this period and the last one have earned. A period lasts `backlog_time_`.
   std::uint64_t earned_bytes_ = 0;
   std::uint64_t earned_before_bytes_ = 0;
-  rt::time_point period_start_{};
+  progress period_start_;
+  progress previous_period_start_;
 
   std::list<waiter*> waiters_;
   bool is_lifted_ = false;
   bool is_overloaded_ = false;
   rt::time_point last_reached_{};
-  waiting_writers* writers_ = nullptr;
+  directory_load unshared_load_;
+  directory_load* load_ = &unshared_load_;
   std::atomic<int>* overloads_ = nullptr;
 };
 

@@ -101,8 +101,8 @@ void directory_health::check_overload(std::size_t directory) {
     return;
   }
   const bool was_overloaded = load.is_overloaded();
-  const storage::waiting_writers& writers = logs_->writers_of(directory);
-  load.check(writers.now, writers.ever);
+  const storage::directory_load& totals = logs_->load_of(directory);
+  load.check(totals.waiting_writers, totals.waits);
   if (load.is_overloaded() && !was_overloaded) node_.log().warn("{}", describe_overload(directory));
   if (!load.is_overloaded() && was_overloaded) {
     node_.log().warn("the disk of {} keeps up with its writers again", usable()[directory]);

@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <chrono>
 #include <cstdint>
+#include <deque>
 #include <string>
 
 #include "storage/tests/journal_rig.hpp"
@@ -86,10 +87,10 @@ TEST_F(UnsyncedLimit, ReleasesItsWritersWhenTheDirectoryFails) {
   set_bandwidth(1000);
   host.spawn(flood(0, 100 * megabyte, 100 * megabyte));
   simulator.run_for(1s);
-  ASSERT_EQ(manager->writers_of(0).now, 1);
+  ASSERT_EQ(manager->load_of(0).waiting_writers, 1);
   manager->fail_directory(0, {errc::io_error, "broken"});
   EXPECT_TRUE(simulator.run_until([&] { return flooding_ == 0; }, 10ms));
-  EXPECT_EQ(manager->writers_of(0).now, 0);
+  EXPECT_EQ(manager->load_of(0).waiting_writers, 0);
 }
 
 TEST_F(UnsyncedLimit, ForgetsAWriterThatGivesUp) {
@@ -100,6 +101,58 @@ TEST_F(UnsyncedLimit, ForgetsAWriterThatGivesUp) {
   EXPECT_FALSE(simulator.run(host, at(1).limit().await_turn([&] { return ++checks == 3; })));
   set_bandwidth(0);
   EXPECT_TRUE(simulator.run_until([&] { return flooding_ == 0; }, 1s));
+}
+
+/// Eight cores share a directory, and the test ends their rounds itself.
+class SharedUnsyncedLimit : public ::testing::Test {
+ protected:
+  static constexpr std::uint64_t batch_bytes = 100'000;
+
+  SharedUnsyncedLimit() {
+    for (unsigned core = 0; core < host.core_count(); ++core) {
+      limits.emplace_back(host.core(core), 1s).share_directory(load);
+    }
+    simulator.run_for(1min);
+  }
+
+  /// Appends on each core until it must wait, and returns the total.
+  std::uint64_t fill() {
+    std::uint64_t total = 0;
+    for (unsynced_limit& limit : limits) {
+      for (std::uint64_t bytes = 0; !limit.must_wait(bytes + batch_bytes); bytes += batch_bytes) {
+        limit.update_log(bytes, bytes + batch_bytes);
+        total += batch_bytes;
+      }
+    }
+    return total;
+  }
+
+  sim::simulator simulator{1, sim::calm()};
+  sim::host& host = simulator.add_host("broker", 8);
+  directory_load load;
+  std::deque<unsynced_limit> limits;
+};
+
+TEST_F(SharedUnsyncedLimit, CountsTheDiskOnceAlthoughEachCoreHasMeasuredItAlone) {
+  for (unsynced_limit& limit : limits) {
+    const rt::time_point since = host.core(0).now();
+    simulator.run_for(10ms);
+    limit.end_round(1'000'000, since);
+  }
+  const std::uint64_t total = fill();
+  EXPECT_GT(total, 95'000'000U);
+  EXPECT_LT(total, 110'000'000U);
+}
+
+TEST_F(SharedUnsyncedLimit, AddsUpTheRatesOfCoresThatWriteSideBySide) {
+  for (int round = 0; round < 30; ++round) {
+    const rt::time_point since = host.core(0).now();
+    simulator.run_for(80ms);
+    for (unsynced_limit& limit : limits) limit.end_round(1'000'000, since);
+  }
+  const std::uint64_t total = fill();
+  EXPECT_GT(total, 90'000'000U);
+  EXPECT_LT(total, 110'000'000U);
 }
 
 }  // namespace
