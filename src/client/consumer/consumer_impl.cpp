@@ -357,6 +357,11 @@ rt::task<result<std::vector<topic_partition>>> consumer::impl::paused() {
 }
 
 rt::task<result<offset>> consumer::impl::position(topic_partition partition) {
+  if (has_untold_loss()) {
+    co_return fail(errc::invalid_argument,
+                   fmt::format("partition {} of '{}' isn't assigned to this consumer: it has lost its membership",
+                               partition.partition.value(), partition.topic));
+  }
   if (const auto at = assigned_.find(partition); at != assigned_.end()) {
     at->second.is_position_asked = true;
     // A member that has polled expects its next run to go on there.
@@ -364,7 +369,7 @@ rt::task<result<offset>> consumer::impl::position(topic_partition partition) {
       at->second.first_poll = std::min(at->second.first_poll, committer_.polls());
     }
   }
-  return await_position(std::move(partition));
+  co_return co_await await_position(std::move(partition));
 }
 
 rt::task<result<offset>> consumer::impl::await_position(topic_partition partition) {
@@ -396,7 +401,7 @@ rt::task<result<offset>> consumer::impl::await_position(topic_partition partitio
 
 rt::task<result<std::optional<std::int64_t>>> consumer::impl::current_lag(topic_partition partition) {
   MOLDAU_CO_TRY_ASSIGN(const consumed_partition* const state, assigned(partition));
-  co_return lag_of(*state);
+  co_return has_untold_loss() ? std::nullopt : lag_of(*state);
 }
 
 /// Behind the end that this consumer may read up to, by the last fetch.
@@ -426,6 +431,7 @@ rt::task<result<std::map<topic_partition, std::int64_t>>> consumer::impl::lag() 
     for (const auto& [partition, state] : assigned_) times[partition] = latest_time;
     MOLDAU_CO_TRY_ASSIGN(const auto ends, co_await offsets_at(times));
     std::map<topic_partition, std::int64_t> out;
+    if (has_untold_loss()) co_return out;
     for (const auto& [partition, end] : ends) {
       const auto at = assigned_.find(partition);
       if (at != assigned_.end() && at->second.has_position()) {

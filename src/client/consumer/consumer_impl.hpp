@@ -377,6 +377,7 @@ class consumer::impl final : public group_user,
   void attend(rt::time_point until);
   /// Whether the application doesn't know yet how things are.
   [[nodiscard]] bool is_telling() const { return telling_ || !untold_.empty(); }
+  [[nodiscard]] bool has_untold_loss() const;
   bool stop_telling();
 
   // consumer_commit.cpp

@@ -1,5 +1,6 @@
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <optional>
 #include <utility>
 
@@ -158,6 +159,13 @@ void consumer::impl::on_listener_exception(const error& thrown) {
   // Not by `fail_with`, whose error would wait behind prefetched records, or be dropped for an earlier one.
   std::optional<error>& kept = is_closing() ? close_failure_ : listener_failure_;
   if (!kept) kept = thrown;
+}
+
+/// Whether the listener has yet to learn of a lost membership. The consumer may have joined again meanwhile, so a
+/// position may belong to a later assignment than the one that the application means.
+bool consumer::impl::has_untold_loss() const {
+  const auto is_loss = [](const auto& news) { return news.what == group_news::kind::lost; };
+  return (telling_ && is_loss(*telling_)) || std::ranges::any_of(untold_, is_loss);
 }
 
 /// Nothing is called from here on. False while a call that had begun goes on.

@@ -395,8 +395,9 @@ TEST_P(RandomCalls, KeepTheConsumersPromises) {
 
 std::set<std::uint64_t> random_call_seeds() {
   const char* wanted = std::getenv("MOLDAU_GROUP_SEEDS");  // NOLINT(concurrency-mt-unsafe): no other thread runs
-  // In this seed, a partition is revoked while a commit still looks up another partition's seek.
-  std::set<std::uint64_t> seeds{83};
+  // In seed 83, a partition is revoked while a commit still looks up another partition's seek. In seed 274, a member
+  // asks for the position of a partition that it has lost and regained since its last poll.
+  std::set<std::uint64_t> seeds{83, 274};
   for (std::uint64_t seed = wanted == nullptr ? 10 : std::strtoull(wanted, nullptr, 10); seed > 0; --seed) {
     seeds.insert(seed);
   }
