@@ -57,8 +57,8 @@ struct column_history {
   /// The columns that may be this one under another name. The records don't tell.
   std::vector<std::string> possible_names = {};
   bool was_dropped = false;
-  /// Whether the table has got another column of that name since.
-  bool is_reused = false;
+  /// Set if the table has got another column of that name since. Later records have the new column's values.
+  std::optional<std::int64_t> reused_after_ms = {};
   column_presence presence = column_presence::unknown;
   /// Whether a sampled event lacks it under all its names.
   bool is_partial = false;

@@ -81,6 +81,13 @@ result<void> check_available(const records::cell& from, const column& wanted) {
           quote_name(wanted.name)));
 }
 
+/// Whether the row is older than its column, and has a value that the table may not have.
+bool is_from_dropped_column(const records::cell& from, const column& wanted, const record_view& record) {
+  const auto& reused_after_ms = wanted.history.reused_after_ms;
+  if (!reused_after_ms || record.timestamp_ms > *reused_after_ms) return false;
+  return from.kind == records::cell_kind::null ? wanted.may_be_backfilled : from.kind != records::cell_kind::missing;
+}
+
 }  // namespace
 
 connect::value header_map(std::span<const header_view> headers) {
@@ -189,6 +196,7 @@ result<void> row_decoder::append_row(partition_id partition, const record_view& 
         MOLDAU_TRY(check_available(cell, to.type()));
         if (to.type().may_be_backfilled && cell.kind == records::cell_kind::missing)
           backfilled_columns_.insert(to.type().name);
+        if (is_from_dropped_column(cell, to.type(), record)) reused_columns_.insert(to.type().name);
       }
       const connect::typed_value& fallback = to.type().default_value;
       const bool is_default = has_defaults && cell.kind == records::cell_kind::missing;

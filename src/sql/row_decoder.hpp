@@ -43,6 +43,8 @@ class row_decoder {
   /// With `is_current_table`: the names of the columns that are null in some rows, although the source's table may
   /// have a value.
   [[nodiscard]] const std::set<std::string>& backfilled_columns() const { return backfilled_columns_; }
+  /// With `is_current_table`: the names of the columns in which a row has the value of a dropped namesake.
+  [[nodiscard]] const std::set<std::string>& reused_columns() const { return reused_columns_; }
   /// The chosen columns of which a row lacks the value, and may have it under another name.
   [[nodiscard]] const std::set<const column*>& renamed_columns() const { return renamed_columns_; }
   /// A column of the captured table that the last appended row lacks, although the sample's newest row had it.
@@ -68,6 +70,7 @@ class row_decoder {
   std::vector<column_buffer> buffers_;
   field_index known_fields_;
   std::set<std::string> backfilled_columns_;
+  std::set<std::string> reused_columns_;
   std::set<const column*> renamed_columns_;
   const column* lost_column_ = nullptr;
   bool reads_fields_ = false;

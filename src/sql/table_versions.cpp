@@ -61,6 +61,7 @@ class history_finder {
     for (const table_version& one : versions) timeline[one.first] = timeline[one.last] = &one;
     for (const auto& [moment, one] : timeline) {
       if (versions_.empty() || versions_.back().fields != one->fields) versions_.push_back(*one);
+      versions_.back().written_ms = std::max(versions_.back().written_ms, one->written_ms);
     }
     for (const column& one : columns) columns_[one.field] = &one;
     for (std::size_t i = 1; i < versions_.size(); ++i) link(versions_[i - 1], versions_[i], keeps_positions);
@@ -81,7 +82,10 @@ class history_finder {
     }
     const auto has_column = [&](const table_version& version) { return count_fields_in(version, same) > 0; };
     out.was_dropped = !std::all_of(std::ranges::find_if(versions_, has_column), versions_.end(), has_column);
-    out.is_reused = out.was_dropped && has_column(versions_.back());
+    if (!out.was_dropped || !has_column(versions_.back())) return out;
+    for (const table_version& one : versions_) {
+      if (!has_column(one)) out.reused_after_ms = std::max(out.reused_after_ms.value_or(0), one.written_ms);
+    }
     return out;
   }
 
@@ -130,6 +134,33 @@ class history_finder {
   name_links possible_;
 };
 
+/// Whether rows with and without a column have been written during the same time.
+template <typename Predicate>
+bool comes_and_goes(std::span<const table_version> versions, const Predicate& has_column) {
+  std::vector<const table_version*> with;
+  std::vector<const table_version*> without;
+  for (const table_version& one : versions) (has_column(one) ? with : without).push_back(&one);
+  return std::ranges::any_of(with, [&](const table_version* one) {
+    return std::ranges::any_of(
+        without, [&](const table_version* other) { return one->first < other->last && other->first < one->last; });
+  });
+}
+
+/// Removes the fields that come and go. They are null in some rows, and tell nothing about migrations.
+std::vector<table_version> without_sparse_fields(std::span<const table_version> versions) {
+  std::map<std::string, bool> is_sparse;
+  std::vector<table_version> out(versions.begin(), versions.end());
+  for (table_version& one : out) {
+    std::erase_if(one.fields, [&](const std::string& field) {
+      const auto [known, is_new] = is_sparse.try_emplace(field);
+      const auto has_it = [&](const table_version& other) { return has_field(other, field); };
+      if (is_new) known->second = comes_and_goes(versions, has_it);
+      return known->second;
+    });
+  }
+  return out;
+}
+
 void find_presence(std::span<const table_version> versions, column& of) {
   const auto has_column = [&](const table_version& one) {
     return has_field(one, of.field) || std::ranges::any_of(of.history.other_fields, [&](const std::string& other) {
@@ -137,11 +168,7 @@ void find_presence(std::span<const table_version> versions, column& of) {
            });
   };
   of.history.is_partial = !std::ranges::all_of(versions, has_column);
-  for (const table_version& with : versions) {
-    for (const table_version& without : versions) {
-      if (with.first < without.last && without.first < with.last && has_column(with) && !has_column(without)) return;
-    }
-  }
+  if (comes_and_goes(versions, has_column)) return;
   const bool is_present = has_column(*std::ranges::max_element(versions, {}, &table_version::last));
   of.history.presence = is_present ? column_presence::present : column_presence::lost;
 }
@@ -154,27 +181,32 @@ void table_versions::add(const connect::value& source, const connect::value& row
   if (!table_) table_ = source["table"].text();
   keeps_positions_ = keeps_positions_ && connector == "postgresql" && *table_ == source["table"].text();
   // A connector that catches up writes the events of several versions in one millisecond.
-  if (const connect::value& time = source["ts_ms"]; time.kind() == connect::value_kind::int64)
-    timestamp_ms = time.integer();
+  const auto read_number = [&](std::string_view name, std::int64_t fallback) {
+    return source[name].kind() == connect::value_kind::int64 ? source[name].integer() : fallback;
+  };
+  const moment now{read_number("ts_ms", timestamp_ms), read_number("lsn", 0), row_count_++};
   const bool is_map = row.kind() == connect::value_kind::map;
+  may_omit_nulls_ = may_omit_nulls_ && is_map;
+  for (std::size_t i = 0; may_omit_nulls_ && i < row.map_size(); ++i) may_omit_nulls_ = !row.map_value(i).is_null();
   const auto fields = std::views::iota(std::size_t{0}, is_map ? row.map_size() : row.items().size()) |
                       std::views::transform([&](std::size_t i) -> std::string_view {
                         return is_map ? row.map_key(i).text() : row.type().field_name(i);
                       });
   auto known =
       std::ranges::find_if(versions_, [&](const version& one) { return std::ranges::equal(one.fields, fields); });
-  const moment now{timestamp_ms, row_count_++};
   if (known == versions_.end()) {
     known = versions_.insert(known, {.fields = {}, .first = now, .last = now});
     for (const std::string_view field : fields) known->fields.emplace_back(field);
   }
   known->first = std::min(known->first, now);
   known->last = std::max(known->last, now);
+  known->written_ms = std::max(known->written_ms, timestamp_ms);
 }
 
 void table_versions::find_histories(std::span<column> columns) const {
   if (versions_.empty() || versions_.size() > table_versions_max) return;
-  const history_finder finder(versions_, columns, keeps_positions_);
+  const history_finder finder(may_omit_nulls_ ? without_sparse_fields(versions_) : versions_, columns,
+                              keeps_positions_);
   // A transform may have taken MongoDB's documents out of their events.
   const bool has_documents = has_field(versions_.front(), "_id");
   for (column& one : columns) {

@@ -4,7 +4,7 @@
 #include <optional>
 #include <span>
 #include <string>
-#include <utility>
+#include <tuple>
 #include <vector>
 
 #include "moldau/connect/value.hpp"
@@ -19,12 +19,14 @@ namespace moldau::sql {
 /// one.
 class table_versions {
  public:
-  /// The time in milliseconds, and the number of the added row, which decides a tie.
-  using moment = std::pair<std::int64_t, std::uint64_t>;
+  /// The source's time in milliseconds. The position in PostgreSQL's log and the number of the added row decide a tie.
+  using moment = std::tuple<std::int64_t, std::int64_t, std::uint64_t>;
   struct version {
     std::vector<std::string> fields;
     moment first;
     moment last;
+    /// The latest timestamp of its records.
+    std::int64_t written_ms = 0;
   };
 
   /// `source` is the event's field of that name; null for a row that a transform has taken out of its event.
@@ -38,6 +40,8 @@ class table_versions {
   std::optional<std::string> table_;
   /// Whether all events are those of one table of PostgreSQL.
   bool keeps_positions_ = true;
+  /// Whether no row has had a schema or a null. The writer may then leave out null fields.
+  bool may_omit_nulls_ = true;
 };
 
 }  // namespace moldau::sql

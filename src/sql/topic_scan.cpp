@@ -66,18 +66,19 @@ class topic_batch_reader final : public batch_reader {
     }
     for (const column_buffer& buffer : rows_.buffers()) {
       const column& chosen = buffer.type();
-      if (!scan_->rows.is_current_table || !chosen.history.was_dropped) continue;
-      if (chosen.history.is_reused) {
-        scan_->context->warn_once(
-            fmt::format("the table of '{}' has had two columns named {}, and older rows have the values of the first; "
-                        "take a new snapshot",
-                        topic, quote_name(chosen.name)));
-      } else if (!scan_->rows.needs_all_fields && chosen.history.possible_names.empty()) {
+      if (!scan_->rows.is_current_table || !chosen.history.was_dropped || chosen.history.reused_after_ms) continue;
+      if (!scan_->rows.needs_all_fields && chosen.history.possible_names.empty()) {
         scan_->context->warn_once(
             fmt::format("the table of '{}' no longer has the column {}, so only older rows have values in it", topic,
                         quote_name(chosen.name)));
       }
-      if (!chosen.history.is_reused) backfilled.erase(chosen.name);
+      backfilled.erase(chosen.name);
+    }
+    for (const std::string& name : rows_.reused_columns()) {
+      scan_->context->warn_once(
+          fmt::format("the table of '{}' has had two columns named {}, and older rows have the values of the first; "
+                      "take a new snapshot",
+                      topic, quote_name(name)));
     }
     for (const std::string& name : backfilled) {
       scan_->context->warn_once(

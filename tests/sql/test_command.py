@@ -197,7 +197,7 @@ class Command(SqlTest):
                 change("r", "1", {"id": 1}),
                 change("t", None),
                 change("c", "2", {"id": 2, "note": "old"}),
-                change("c", "3", {"id": 3, "note": None}),
+                change("c", "3", {"id": 3}),
                 change("u", "2", {"id": 2, "note": "new"}),
                 change("d", "3"),
             ],
@@ -207,6 +207,24 @@ class Command(SqlTest):
         self.assertIn("REPLICA IDENTITY FULL", self.refusal("FROM latest('captured')"))
         self.send("captured", ['{"id": 4}'])
         self.assertIn("needs a key", self.refusal("SELECT id FROM latest('captured')"))
+
+    def test_events_without_their_null_fields_are_no_migrations(self):
+        rows = [{"id": i, "iban" if i % 2 else "card": f"v{i}", "total": 1} for i in range(5)]
+        self.send("sparse_rows", [change("c", str(row["id"]), row) for row in rows])
+        self.assertEqual(self.rows("SELECT count(card), count(iban) FROM latest('sparse_rows')"), [(3, 2)])
+
+    def test_a_reused_column_warns_only_while_a_row_has_the_old_value(self):
+        def send(timestamp, key, **fields):
+            self.send("reused", [{**change("u", str(key), {"id": key, **fields}), "timestamp": timestamp}])
+
+        send(1000, 1, note="old")
+        send(1001, 2, note=None)
+        send(2000, 3)
+        send(3000, 4, note="new")
+        query = "SELECT count(note) FROM latest('reused')"
+        self.assertIn('has had two columns named "note"', self.sql(query)[1])
+        send(4000, 1, note=None)
+        self.assertEqual(self.rows(query), [(1,)])
 
     def test_latest_has_one_row_for_a_key_that_changed_its_partition_or_schema(self):
         def record(version, partition):
