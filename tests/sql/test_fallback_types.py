@@ -469,6 +469,17 @@ class FallbackTypes(SqlTest):
                 done = self.consume("depths", condition)
                 self.assertEqual((done.code, done.lines, "1000 levels" in done.err), (1, ["1"], True))
 
+    def test_a_deeply_nested_structure_of_a_json_transform_is_refused(self):
+        structure = """repeat('[', {0}) || '"INTEGER"' || repeat(']', {0})"""
+        for function in ("from_json", "from_json_strict", "JSON_TRANSFORM", 'system.main."json_transform_strict"'):
+            with self.subTest(function):
+                call = f"{function}('[[' || id || ']]', {structure})"
+                self.assertIn("1000 levels", self.refusal(f"SELECT {call.format(100_000)} FROM events"))
+                self.assertIn("1000 levels", self.consume("events", f"{call.format(100_000)} IS NULL").err)
+                self.assertEqual(self.offsets("events", f"{call.format(2)} = [[1]]"), [1])
+        out = self.sql("--output", "json", """SELECT from_json(_value, '{"id":"INT"}') FROM events WHERE id = 1""")[0]
+        self.assertEqual(parse_lines(out), [{"""from_json(_value, '{"id":"INT"}')""": {"id": 1}}])
+
     def test_a_deeply_nested_record_fails_alone(self):
         self.send("deep", [json.dumps({"j": "[" * depth + "]" * depth}) for depth in (100_000, 1000)])
         done = run(

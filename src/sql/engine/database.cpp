@@ -142,7 +142,7 @@ class database final : public engine {
   result<std::unique_ptr<prepared_query>> prepare(const std::string& text, std::span<const column> inputs) override {
     std::unique_ptr<prepared_query> out;
     MOLDAU_TRY(catch_errors([&] {
-      out = prepare_query(connection_, adapter_->adapt(text, {.keeps_clock = true, .batch = inputs}, nullptr), inputs);
+      out = prepare_query(connection_, adapt(text, {.keeps_clock = true, .batch = inputs}, nullptr), inputs);
     }));
     return out;
   }
@@ -166,7 +166,8 @@ class database final : public engine {
   void execute(const std::string& text) { execute_statement(connection_, text); }
 
   std::string adapt(const std::string& text, const plan_request& request, result_sink* sink) {
-    return adapter_->adapt(context_.is_locked ? text : rewrite_file_calls(file_connection_, context_.pipes, text),
+    const std::string checked = unqualify_json_transforms(connection_, text);
+    return adapter_->adapt(context_.is_locked ? checked : rewrite_file_calls(file_connection_, context_.pipes, checked),
                            request, sink);
   }
 

@@ -6,10 +6,15 @@
 #include <array>
 
 #include "data/json.hpp"
+#include "sql/engine/statements.hpp"
 #include "sql/engine/vectors.hpp"
+#include "sql/names.hpp"
 
 namespace moldau::sql::duck {
 namespace {
+
+constexpr std::array<std::string_view, 4> json_transforms = {"json_transform", "json_transform_strict", "from_json",
+                                                             "from_json_strict"};
 
 /// A string in JSON may hold JSON too, so its brackets are counted apart from those around it.
 bool is_nested_too_deeply(std::string_view text) {
@@ -74,6 +79,28 @@ void register_nesting_check(duckdb_v2_connection_handle connection) {
   call(duckdb_v2_function_signature_set_return_type, signature, parse_type(factory, "BOOLEAN"));
   call(duckdb_v2_scalar_function_set_exec_callback, function, &run_nesting_check);
   call(duckdb_v2_connection_register_scalar_function, connection, function);
+  for (const std::string_view name : json_transforms) {
+    execute_statement(connection, fmt::format("CREATE TEMP MACRO {0}(json, structure) AS system.main.{0}(json, "
+                                              "CASE WHEN moldau_check_nesting(structure::VARCHAR) THEN structure END)",
+                                              name));
+  }
+}
+
+std::string unqualify_json_transforms(duckdb_v2_connection_handle connection, const std::string& text) {
+  const auto tokens = tokenize(connection, text);
+  const auto word = [&](std::size_t i) {
+    return fold_case(tokens[i].starts_with('"') ? tokens[i].substr(1, tokens[i].size() - 2) : tokens[i]);
+  };
+  std::string out;
+  const char* copied = text.data();
+  for (std::size_t i = 2; i + 1 < tokens.size(); ++i) {
+    if (tokens[i + 1] != "(" || std::ranges::count(json_transforms, word(i)) == 0) continue;
+    std::size_t first = i;
+    while (first >= 2 && tokens[first - 1] == "." && is_one_of(word(first - 2), {"system", "main"})) first -= 2;
+    out.append(copied, tokens[first].data());
+    copied = tokens[i].data();
+  }
+  return out.append(copied, text.data() + text.size());
 }
 
 }  // namespace moldau::sql::duck
