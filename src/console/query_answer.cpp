@@ -25,8 +25,6 @@
 namespace moldau::console {
 namespace {
 
-constexpr std::size_t page_message_bytes_max = 2000;
-
 std::int64_t query_steady_ms() {
   return std::chrono::steady_clock::now().time_since_epoch() / std::chrono::milliseconds(1);
 }
@@ -130,15 +128,7 @@ std::string to_page_message(std::string message) {
   for (const auto& [flag, control] : words) {
     if (const std::size_t at = message.find(flag); at != std::string::npos) message.replace(at, flag.size(), control);
   }
-  if (message.size() <= page_message_bytes_max) return message;
-  // The cause comes first and the remedy last, so the middle goes.
-  const auto start_of_character = [&](std::size_t at) {
-    while (at > 0 && (static_cast<unsigned char>(message[at]) & 0xC0U) == 0x80U) --at;
-    return at;
-  };
-  const std::size_t head = start_of_character(page_message_bytes_max / 2);
-  const std::size_t tail = start_of_character(message.size() - (page_message_bytes_max / 2));
-  return message.substr(0, head) + " … " + message.substr(tail);
+  return message;
 }
 
 int answer_query() {

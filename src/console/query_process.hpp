@@ -25,7 +25,7 @@ inline constexpr int query_channel = 3;
 /// JSON for `on_rows`, or empty if no row has changed. The time limit begins anew with each line.
 inline constexpr char query_update_mark = '+';
 
-/// Replaces the flags of `moldau sql` by the page's controls, and shortens a long message.
+/// Replaces the flags of `moldau sql` by the page's controls.
 [[nodiscard]] std::string to_page_message(std::string message);
 
 /// The child's main function.

@@ -3,8 +3,21 @@
 #include <algorithm>
 #include <string>
 #include <string_view>
+#include <utility>
 
 namespace moldau::sql {
+
+/// Removes the middle of a message that quotes a huge value. The cause comes first, and the remedy last.
+[[nodiscard]] inline std::string shorten_error_text(std::string message) {
+  constexpr std::size_t kept_bytes = 500;
+  if (message.size() <= 8 * kept_bytes) return message;
+  const auto next_letter = [&](std::size_t at) {
+    while (at < message.size() && (static_cast<unsigned char>(message[at]) & 0xc0U) == 0x80U) ++at;
+    return at;
+  };
+  return message.substr(0, next_letter(kept_bytes)) + " ... " +
+         message.substr(next_letter(message.size() - kept_bytes));
+}
 
 /// Prepares DuckDB's message for the person who typed a statement. It removes an excerpt of SQL that isn't in `typed`,
 /// and shortens a message that quotes a huge value.
@@ -20,14 +33,7 @@ namespace moldau::sql {
     const std::size_t first = message.find_last_not_of('\n', label) + 1;
     if (!typed.contains(excerpt)) message.erase(first, std::min(message.find('\n', end + 1), message.size()) - first);
   }
-  constexpr std::size_t kept_bytes = 500;
-  if (message.size() <= 8 * kept_bytes) return message;
-  const auto next_letter = [&](std::size_t at) {
-    while (at < message.size() && (static_cast<unsigned char>(message[at]) & 0xc0U) == 0x80U) ++at;
-    return at;
-  };
-  return message.substr(0, next_letter(kept_bytes)) + " ... " +
-         message.substr(next_letter(message.size() - kept_bytes));
+  return shorten_error_text(std::move(message));
 }
 
 }  // namespace moldau::sql

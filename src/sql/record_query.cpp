@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "sql/column_buffer.hpp"
+#include "sql/error_text.hpp"
 #include "sql/names.hpp"
 
 namespace moldau::sql {
@@ -17,7 +18,8 @@ constexpr std::uint64_t record_query_memory_bytes = std::uint64_t{256} << 20U;
 
 /// The rest of DuckDB's message quotes the generated statement.
 std::string without_statement(const error& why) {
-  std::string out = why.message.substr(0, std::min(why.message.find("\n\nLINE "), why.message.find("\n\tCandidate")));
+  std::string out = shorten_error_text(
+      why.message.substr(0, std::min(why.message.find("\n\nLINE "), why.message.find("\n\tCandidate"))));
   if (out.contains("explicit") && out.contains("VARCHAR")) {
     out += " (cast text as in created::TIMESTAMPTZ or price::DECIMAL(18,2))";
   } else if (out.contains(R"(convert string "" )") || out.contains("convert string '' ")) {

@@ -70,6 +70,12 @@ class Where(SqlTest):
         self.assertEqual((done.code, done.lines), (1, ["0", "500", "1000", "1500", "2000"]))
         self.assertRegex(done.err, r"offset 7 in partition 0.*'x'.*\n.*offset 2100 .*\n.*failed for 2 of")
 
+    def test_a_long_error_keeps_its_ends(self):
+        self.send("huge", [json.dumps({"n": "x" * 100_000})])
+        message = self.consume("huge", "n::INTEGER = 1").err
+        self.assertLess(len(message), 2000)
+        self.assertRegex(message, r"Conversion Error.*x \.\.\. x+' to INT32")
+
     def test_follows_a_topic_whose_fields_appear_later(self):
         self.send("later", ['{"a": 1}'])
         process = self.enterContext(subprocess.Popen(

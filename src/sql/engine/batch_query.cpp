@@ -10,6 +10,7 @@
 #include "sql/engine/row_cells.hpp"
 #include "sql/engine/statements.hpp"
 #include "sql/engine/vectors.hpp"
+#include "sql/error_text.hpp"
 
 namespace moldau::sql::duck {
 namespace {
@@ -31,7 +32,7 @@ Handle get_from_rows(Function function, Arguments&&... arguments) {
   duckdb_v2_str text{};
   duckdb_v2_error_info_get_text(info, &text);
   // The rest quotes the generated statement, which the user hasn't written.
-  std::string message(view(text).substr(0, view(text).find("\n\nLINE ")));
+  std::string message = shorten_error_text(std::string(view(text).substr(0, view(text).find("\n\nLINE "))));
   switch (code) {
     case DUCKDB_V2_ERROR_INPUT_INVALID:
     case DUCKDB_V2_ERROR_INPUT_OUT_OF_RANGE:
