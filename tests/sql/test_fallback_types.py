@@ -201,7 +201,9 @@ class FallbackTypes(SqlTest):
             (self.folder / f"{name}.csv").write_text("id;amount\n" + "".join(f"a;{amount}\n" for amount in amounts))
             self.send(name, [json.dumps({"amount": amount}) for amount in amounts])
             for source in (name, f"'{name}.csv'"):
-                remedy = re.search("write (.*), which", self.refusal(f"SELECT sum(amount) FROM {source}"))[1]
+                refusal = self.refusal(f"SELECT sum(amount) FROM {source}")
+                self.assertNotIn("schema", refusal)
+                remedy = re.search("write (.*), which", refusal)[1]
                 self.assertEqual(self.rows(f"SELECT sum({remedy}) FROM {source}"), [(Decimal("1307.25"),)])
         self.assertIn("TRY_CAST", self.sql("SELECT median(amount) FROM gaps")[1])
 

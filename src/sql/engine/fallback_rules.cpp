@@ -111,10 +111,15 @@ tree fallback_rules::number_text(const traced_value& operand) {
   if (!operand.type || !operand.type->number_scale) {
     ++notes_.open_casts;
     if (operand.type && is_numeric(operand.type->content)) {
-      notes_.number_advice = fmt::format(
-          "{} is used as a number, but its schema declares a string, or some values aren't plain numbers\n  write {}, "
-          "which is null for a value such as NA",
-          quote_name(operand.type->name), suggest_number_cast(*operand.type));
+      std::string_view cause = "some of its values aren't plain numbers";
+      if (operand.type->content != text_content::numbers) {
+        cause = "it is text with currencies, units or separators";
+      } else if (operand.is(type_kind::text) && operand.origin && operand.origin->is_in_catalog) {
+        cause = "some of its values aren't plain numbers, or a schema declares it as a string";
+      }
+      notes_.number_advice =
+          fmt::format("{} is used as a number, but {}\n  write {}, which is null for a value such as NA",
+                      quote_name(operand.type->name), cause, suggest_number_cast(*operand.type));
     }
     return operand.expression;
   }
