@@ -78,15 +78,21 @@ result<std::unique_ptr<prepared_query>> record_query::prepare(const record_shape
 
 result<record_query::group*> record_query::find_group(record_shape& shape, const part_reader& parts,
                                                       std::size_t index) {
-  MOLDAU_TRY(shape.read(plan_, parts, index, checker_));
-  auto found = groups_.find(shape.key);
-  if (found == groups_.end()) {
-    record_shape described{.is_described = true};
-    MOLDAU_TRY(described.read(plan_, parts, index, checker_));
-    found = groups_.emplace(shape.key, group{.columns = described.columns, .statement = prepare(described)}).first;
+  const group* refused = nullptr;
+  // Only a query that uses text as a number pays for looking at the texts.
+  for (const bool marks_numbers : {false, true}) {
+    shape.marks_numbers = marks_numbers;
+    MOLDAU_TRY(shape.read(plan_, parts, index, checker_));
+    auto found = groups_.find(shape.key);
+    if (found == groups_.end()) {
+      record_shape described{.marks_numbers = marks_numbers, .is_described = true};
+      MOLDAU_TRY(described.read(plan_, parts, index, checker_));
+      found = groups_.emplace(shape.key, group{.columns = described.columns, .statement = prepare(described)}).first;
+    }
+    if (found->second.statement) return &found->second;
+    if (refused == nullptr) refused = &found->second;
   }
-  if (!found->second.statement) return fail(errc::invalid_record, without_statement(found->second.statement.error()));
-  return &found->second;
+  return fail(errc::invalid_record, without_statement(refused->statement.error()));
 }
 
 result<result_batch> record_query::execute(const group& of, std::size_t begin, std::size_t end) {

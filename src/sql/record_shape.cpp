@@ -8,6 +8,7 @@
 #include "data/json.hpp"
 #include "data/marked_times.hpp"
 #include "sql/inference.hpp"
+#include "sql/text_census.hpp"
 
 namespace moldau::sql {
 namespace {
@@ -38,6 +39,13 @@ std::optional<int> find_short_scale(const connect::value& from) {
   return static_cast<int>(text.size() - point - 1);
 }
 
+/// The digits after the point, if the value is a plain number in a string.
+std::optional<int> find_text_scale(const connect::value& from) {
+  text_census census;
+  census.add(from.text());
+  return census.plain_scale();
+}
+
 /// JsonConverter gives doubles for prices, whereas a topic's table has decimals.
 connect::value with_decimals(const connect::value& from) {
   using enum connect::value_kind;
@@ -61,6 +69,10 @@ void record_shape::add_value(const connect::schema& schema, const connect::value
     values.push_back({{}, value});
     key += static_cast<char>('a' + std::to_underlying(*kind));
     if (is_described) columns.push_back({.kind = *kind});
+    if (const auto digits = marks_numbers && !schema ? find_text_scale(value) : std::nullopt) {
+      key += fmt::format("#{}", *digits);
+      if (is_described) columns.back() = {.content = text_content::numbers, .number_scale = digits};
+    }
   } else if (const auto scale = schema ? std::nullopt : find_short_scale(value)) {
     constexpr int whole_digits = 20;
     values.push_back({{}, value});

@@ -22,6 +22,9 @@ struct record_shape {
   std::string key = {};
   std::vector<connect::typed_value> values = {};
 
+  /// Whether a text without a schema, such as `"30.50"`, is marked as a number. Such records get their own statement.
+  bool marks_numbers = false;
+
   /// Whether to fill the next two members.
   bool is_described = false;
   /// The engine's input: the record's index, and then `values`.

@@ -187,6 +187,24 @@ class FallbackTypes(SqlTest):
             [(Decimal("3.75"), Decimal("1.875"), "2.25", Decimal("1.75")), (5, 1580446800000)],
         )
 
+    def test_bounds_on_numbers_and_text_select_the_same_records_everywhere(self):
+        amounts = [25, "30.40", 200, "9", None, "100", 19.5]
+        self.send("ranged", [json.dumps({"amount": amount, "order": {"total": amount}}) for amount in amounts])
+        for condition, expected in (
+            ("amount BETWEEN 20 AND 100", [0, 1, 5]),
+            ('"order".total >= 20 AND "order".total < 100', [0, 1]),
+            ("amount NOT BETWEEN 20 AND 30.3", [1, 2, 3, 5, 6]),
+            ("amount IN (9, 25, 30)", [0, 3]),
+            ("(_value->>'amount') IN (9, 25, 30)", [0, 3]),
+            ("greatest(amount, 26) BETWEEN 27 AND 100", [1, 5]),
+            ("amount * 2 BETWEEN 60.8 AND 200", [1, 5]),
+        ):
+            with self.subTest(condition):
+                self.assertEqual(self.rows(f"SELECT _offset FROM ranged WHERE {condition}"), [(at,) for at in expected])
+                self.assertEqual(self.offsets("ranged", condition), expected)
+        view = self.start("--follow", "SELECT count(*) AS n, max(amount) AS top FROM ranged WHERE amount BETWEEN 20 AND 99")
+        self.assertEqual(json.loads(view.stdout.readline())["value"], {"n": 2, "top": "30.40"})
+
     def test_a_number_with_more_digits_than_the_sample_is_not_rounded(self):
         self.send("long", ['{"n": "1"}'] * 4100 + ['{"n": "1.5"}'] + ['{"n": "1"}'] * 4100)
         self.assertIn("1.5 has more digits", self.refusal("SELECT sum(n) FROM long"))

@@ -49,6 +49,46 @@ DAYS = ["us_day", "e.german_day", "request.day", "coalesce(short_day, NULL)"]
 LESS = ["{0} < {1}", "{1} > {0}", "NOT {0} >= {1}", "is_less({0}, {1})", "({0} < {1}) IS TRUE"]
 
 
+def make_range_questions(value, source, low, high):
+    """The optimiser merges two bounds, turns them into a range join, and pushes a top-N's limit into the scan."""
+    bounds = f"(VALUES ({low}, {high})) bounds(low, high)"
+    steps = f"(VALUES (-1), ({low}), ({high})) steps(step)"
+    return [
+        [
+            f"SELECT e.id FROM {source} WHERE {condition} ORDER BY 1"
+            for condition in (
+                f"{value} BETWEEN {low} AND {high}",
+                f"{value} >= {low} AND {value} <= {high}",
+                f"{high} >= {value} AND {low} <= {value} AND {value} > -1",
+                f"{value} BETWEEN '{low}' AND '{high}'",
+            )
+        ],
+        [
+            f"SELECT e.id FROM {source} {rest} ORDER BY 1"
+            for rest in (
+                f"WHERE {value} BETWEEN {low} AND {high}",
+                f"WHERE NOT {value} NOT BETWEEN {low} AND {high}",
+                f"WHERE CASE WHEN {value} BETWEEN {low} AND {high} THEN true END",
+                f"WHERE ({value}, e.id) BETWEEN ({low}, 0) AND ({high}, 99)",
+                f"JOIN {bounds} ON {value} BETWEEN low AND high",
+                f"WHERE EXISTS (FROM {bounds} WHERE {value} >= low AND {value} <= high)",
+                f"GROUP BY e.id HAVING max({value}) BETWEEN {low} AND {high}",
+            )
+        ],
+        [
+            f"SELECT e.id, CASE WHEN {value} >= {high} THEN {high} WHEN {value} >= {low} THEN {low} ELSE -1 END "
+            f"FROM {source} ORDER BY 1",
+            f"SELECT id, step FROM (SELECT e.id, {value} AS v FROM {source}) ASOF JOIN {steps} ON v >= step ORDER BY 1",
+            f"SELECT e.id, max(step) FROM {source} JOIN {steps} ON {value} >= step GROUP BY 1 ORDER BY 1",
+        ],
+        [
+            f"SELECT e.id FROM {source} WHERE {value} > {low} AND {value} < {high} ORDER BY {value}, e.id LIMIT 3",
+            f"SELECT e.id FROM {source} WHERE {value} > {low} AND {value} < {high} "
+            f"QUALIFY row_number() OVER (ORDER BY {value}, e.id) <= 3 ORDER BY {value}, e.id",
+        ],
+    ]
+
+
 def make_questions(random):
     """Each question is a list of spellings. In the reference, TIME is a time, and TEXT is the record's text."""
     minute = (START + timedelta(minutes=random.randrange(600))).strftime(random.choice(["%F %R", "%FT%TZ"]))
@@ -161,6 +201,28 @@ def make_questions(random):
             )
         ],
         [f"SELECT e.id FROM SOURCE WHERE {less.format(number, 'NUMBER')} ORDER BY 1" for less in LESS],
+        [
+            f"SELECT e.id FROM SAMPLED WHERE {condition} ORDER BY 1"
+            for condition in (
+                f"NUMBER > {number}",
+                f"NUMBER > ANY (SELECT range FROM range({number}, 30))",
+                f"NUMBER > ALL (SELECT range FROM range({number + 1}))",
+            )
+        ],
+        *make_range_questions("NUMBER", "SOURCE", number // 2, number + 1),
+        *make_range_questions("AMOUNT", "SAMPLED", number * 9, number * 60),
+        [
+            f"SELECT e.id, count(*) OVER (ORDER BY AMOUNT {frame}) FROM SAMPLED ORDER BY 1"
+            for frame in (f"RANGE {number * 9} PRECEDING", f"RANGE BETWEEN {number * 9} PRECEDING AND 0 FOLLOWING")
+        ],
+        [
+            f"SELECT e.id FROM SOURCE WHERE {condition} ORDER BY 1"
+            for condition in (
+                f"TIME >= '{minute}'",
+                f"(TIME, e.id) >= ('{minute}', 0)",
+                f"('{minute}', -1) < (TIME, e.id)",
+            )
+        ],
         ["SELECT e.id FROM SOURCE ORDER BY NUMBER DESC, e.id LIMIT 1", "SELECT arg_max(e.id, (NUMBER, -e.id)) FROM SOURCE"],
         [
             "SELECT median(price) * 2 FROM SOURCE",

@@ -68,6 +68,11 @@ class Transform(SqlTest):
             '{"n":3,"price":2,"name":"BO","total":6}', "null",
             '{"price":0.20,"n":123456789012345678901234567890,"name":"CY","total":0.60}'])
 
+    def test_numbers_in_text_compare_and_compute_by_their_value(self):
+        self.start_sink("quoted", ['{"n":"9"}', '{"n":25}', '{"n":"200"}', '{"n":"30.50"}'],
+                        transforms("SELECT n, n * 2 AS twice FROM record WHERE n BETWEEN 20 AND 100"))
+        self.assertEqual(self.written("quoted", 2).splitlines(), ['{"n":25,"twice":50}', '{"n":"30.50","twice":61.00}'])
+
     def test_expressions_give_the_values_of_a_query(self):
         expressions = [
             "n - (1 - n) * -2 // 3", "price * 1.10", "typeof(price)", "1e3 + n", "_value->>'$.customer.city'",

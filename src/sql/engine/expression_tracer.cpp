@@ -73,11 +73,13 @@ void note_rounded_choices(const std::vector<traced_value>& choices, plan_notes& 
   }
 }
 
-tree use_frame_times(const tree& part) {
-  tree out = map_members(part, use_frame_times);
-  if (out["function_name"].text() != "as_time") return out;
-  return with(with(out, "function_name", "moldau_frame_time"), "qualified_name",
-              tree::map({{"path", tree::array({"moldau_frame_time"})}}));
+/// DuckDB refuses `error` in the order of a window with a `RANGE`.
+tree use_frame_macros(const tree& part) {
+  tree out = map_members(part, use_frame_macros);
+  const std::string_view name = out["function_name"].text();
+  if (name != "as_time" && name != "error") return out;
+  const tree macro = name == "error" ? "moldau_frame_error" : "moldau_frame_time";
+  return with(with(out, "function_name", macro), "qualified_name", tree::map({{"path", tree::array({macro})}}));
 }
 
 shared_type find_field_type(const traced_value& structure, std::string_view name) {
@@ -401,7 +403,7 @@ traced_value expression_tracer::trace_function(const tree& expression) {
                 }));
   }
   if (call["start"].text().ends_with("_RANGE") || call["end"].text().ends_with("_RANGE"))
-    call = with(call, "orders", use_frame_times(call["orders"]));
+    call = with(call, "orders", use_frame_macros(call["orders"]));
   const std::string_view name = call["function_name"].text();
   traced_value out{.expression = choose(rules_.call_function(call, arguments), call),
                    .type = find_result_type(call, arguments)};

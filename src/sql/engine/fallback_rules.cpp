@@ -27,6 +27,13 @@ bool may_be_times(const traced_value& value) {
   return value.has(text_content::times) || value.has(text_content::unknown);
 }
 
+/// Whether the text may be a number such as `5.4`. A record's own fields and the results of `->>` have no sample.
+bool may_have_fractions(const traced_value& value) {
+  if (!value.is(type_kind::text)) return false;
+  if (value.type->number_scale) return ranks_as_number(value) && *value.type->number_scale > 0;
+  return value.has(text_content::numbers) || (value.has(text_content::unknown) && value.type->name.empty());
+}
+
 /// As in `2026` and `2026-03`, whose alphabetical order is that of time.
 bool is_date_prefix(std::string_view text) {
   constexpr std::string_view date = "2000-01-01";
@@ -158,6 +165,41 @@ std::optional<tree> fallback_rules::sort_key(const traced_value& value) {
   return is_needed ? std::optional(with_arguments(syntax_.make("row(1)"), keys)) : std::nullopt;
 }
 
+/// As in `(created, id) > ('2026-01-31 06:00', 7)`. Each pair of members is ranked as `ORDER BY` ranks the column.
+fallback_rules::operands fallback_rules::compare_rows(const traced_value& row, const traced_value& other,
+                                                      bool is_order) {
+  if (!is_order || row.members.empty() || row.members.size() != other.members.size()) return std::nullopt;
+  std::vector<tree> left;
+  std::vector<tree> right;
+  bool is_needed = false;
+  for (std::size_t i = 0; i < row.members.size(); ++i) {
+    const traced_value& first = before_cast(row.members[i]);
+    const traced_value& second = before_cast(other.members[i]);
+    traced_value like = second.is(type_kind::json) || !string_literal(first.expression).is_null()
+                            ? second
+                            : merge_values({first, second});
+    const auto key = [&](const traced_value& of) {
+      like.expression = syntax_.make(like.is(type_kind::json) ? "to_json($1)" : "$1::VARCHAR", {of.expression});
+      return sort_key(like);
+    };
+    const auto is_text = [](const traced_value& one) {
+      return one.is(type_kind::text) || !string_literal(one.expression).is_null();
+    };
+    const bool has_rule = like.is(type_kind::json) || ranks_as_number(like) || (is_text(first) && is_text(second));
+    const auto first_key = has_rule ? key(first) : std::nullopt;
+    // Text that has become a number has the marker of a cast.
+    is_needed = is_needed || first_key || read_marker(first.expression["child"]).name == cast_marker;
+    left.push_back(first_key.value_or(row.members[i].expression));
+    right.push_back(first_key ? key(second).value() : other.members[i].expression);
+  }
+  if (!is_needed) return std::nullopt;
+  const std::vector rows = {with_arguments(syntax_.make("row(1)"), left),
+                            with_arguments(syntax_.make("row(1)"), right)};
+  // The `CASE` gives both rows the same types. DuckDB has no `BETWEEN` for rows, so they become bytes.
+  return std::pair(syntax_.make("create_sort_key(CASE WHEN true THEN $1 ELSE $2 END, 'ASC NULLS LAST')", rows),
+                   syntax_.make("create_sort_key(CASE WHEN true THEN $2 ELSE $1 END, 'ASC NULLS LAST')", rows));
+}
+
 fallback_rules::operands fallback_rules::compare_json(const traced_value& json, const traced_value& other,
                                                       bool is_order) {
   const traced_value& plain = before_cast(json);
@@ -272,8 +314,12 @@ fallback_rules::operands fallback_rules::compare_text(const traced_value& text, 
   // The binder's cast would round 5.4 to 5.
   if (const std::string target = cast_target(text);
       !is_order && (target.ends_with("int") || target == "integer" || target == "decimal") && !text.uncast->is_loose &&
-      ranks_as_number(*text.uncast) && text.uncast->type->number_scale > 0) {
-    return std::pair(syntax_.make("moldau_scalar_key($1)", {text.uncast->expression}),
+      may_have_fractions(*text.uncast)) {
+    // Without a sample of plain numbers, a word stays an error.
+    const char* const key = text.uncast->type->number_scale
+                                ? "moldau_scalar_key($1)"
+                                : "moldau_scalar_key(CASE WHEN $1::DOUBLE IS NOT NULL THEN $1 END)";
+    return std::pair(syntax_.make(key, {text.uncast->expression}),
                      syntax_.make("moldau_scalar_key($1::VARCHAR)", {other.expression}));
   }
   if (!is_order || !text.is(type_kind::text) || !string_literal(text.expression).is_null()) return std::nullopt;
@@ -298,9 +344,9 @@ std::optional<tree> fallback_rules::compare(std::string_view operation, const tr
   const auto make = [&](const tree& first, const tree& second) {
     return with(syntax_.make("$1 = $2", {first, second}), "type", operation);
   };
-  for (const auto rule :
-       {&fallback_rules::compare_json, &fallback_rules::compare_dates, &fallback_rules::compare_amounts,
-        &fallback_rules::check_time_literal, &fallback_rules::compare_extracted, &fallback_rules::compare_text}) {
+  for (const auto rule : {&fallback_rules::compare_rows, &fallback_rules::compare_json, &fallback_rules::compare_dates,
+                          &fallback_rules::compare_amounts, &fallback_rules::check_time_literal,
+                          &fallback_rules::compare_extracted, &fallback_rules::compare_text}) {
     if (const auto found = (this->*rule)(left, right, is_order)) return make(found->first, found->second);
     if (const auto found = (this->*rule)(right, left, is_order)) return make(found->second, found->first);
   }

@@ -25,6 +25,7 @@ void define_macros(duckdb_v2_connection_handle connection) {
       // The same without `error`, which DuckDB refuses in the order of a window with a `RANGE`.
       R"sql(moldau_frame_time(x) AS CASE WHEN x <> '' THEN coalesce(moldau_try_time(x),
           ('not ISO 8601: ' || left(x, 100))::TIMESTAMPTZ) END)sql",
+      "moldau_frame_error(message) AS message::INTEGER::VARCHAR",
       // Text in the order of its time, down to the last digit. Other text stays as it is.
       R"sql(moldau_time_key(x) AS CASE WHEN x LIKE '____-__-__%' THEN coalesce(
           strftime(make_timestamp(epoch_us(moldau_try_time(x))), '%Y-%m-%d %H:%M:%S.%f')
@@ -32,10 +33,13 @@ void define_macros(duckdb_v2_connection_handle connection) {
       // DuckDB's `->>` would round the numbers in an object.
       R"sql(moldau_json_text(x) AS CASE WHEN starts_with(moldau_json_source(x), '"') THEN x ->> '$'
           ELSE nullif(moldau_json_source(x), 'null') END)sql",
-      // Numbers by their value, and then text. The decimal tells large integers apart.
-      R"sql(moldau_scalar_key(x) AS CASE WHEN x IS NOT NULL THEN {
-          rounded: coalesce(TRY_CAST(x AS DOUBLE), 'inf'::DOUBLE), exact: coalesce(TRY_CAST(x AS DECIMAL(38,9)), 0),
-          words: if(TRY_CAST(x AS DOUBLE) IS NULL, moldau_time_key(x), '')} END)sql",
+      // Numbers by their value, and then text. The decimal tells large integers apart. The key is bytes, because some
+      // of
+      // the optimiser's operators refuse a structure, such as the `BETWEEN` that it makes of two bounds.
+      R"sql(moldau_scalar_key(x) AS CASE WHEN x IS NOT NULL THEN create_sort_key(
+          coalesce(TRY_CAST(x AS DOUBLE), 'inf'::DOUBLE), 'ASC NULLS LAST',
+          coalesce(TRY_CAST(x AS DECIMAL(38,9)), 0), 'ASC NULLS LAST',
+          if(TRY_CAST(x AS DOUBLE) IS NULL, moldau_time_key(x), ''), 'ASC NULLS LAST') END)sql",
       // The same order for text that may as well be a name, such as `Nan`. The key is text, which a view can index.
       R"sql(moldau_is_number(x) AS regexp_full_match(x, '-?\d+(\.\d+)?([eE][-+]?\d\d?\d?)?'))sql",
       R"sql(moldau_text_key(x) AS CASE WHEN moldau_is_number(x) THEN chr(2) || hex(create_sort_key(

@@ -79,11 +79,25 @@ class query_marker {
            expression["literal"]["kind"].text() != "NULL_LITERAL";
   }
 
+  /// Whether the window's frame has a bound such as `RANGE 10 PRECEDING`.
+  static bool has_distance(const tree& window, const char* bound) {
+    return window[bound].text().starts_with("EXPR_") && window[bound].text().ends_with("_RANGE");
+  }
+
+  static bool has_number_distance(const tree& window) {
+    return (has_distance(window, "start") && is_number_constant(window["start_expr"])) ||
+           (has_distance(window, "end") && is_number_constant(window["end_expr"]));
+  }
+
+  /// A function such as `max` returns the loose text of its argument.
+  static std::string make_number_marker() {
+    return make_marker(number_marker, fmt::format("replace_type($1, NULL::{}, NULL::VARCHAR)", loose_text_type));
+  }
+
   /// The binder leaves only the marker in the plan, unless the operand is JSON, or text that `takes_text` asks for.
   tree convert_number(const tree& operand, bool takes_text = true) {
     if (!may_pass_text(operand) || !operand["alias"].text().empty()) return operand;
-    std::string marked =
-        fmt::format("replace_type({}, NULL::JSON, NULL::{})", make_marker(number_marker, "$1"), marked_text_type);
+    std::string marked = fmt::format("replace_type({}, NULL::JSON, NULL::{})", make_number_marker(), marked_text_type);
     if (takes_text) marked = fmt::format("replace_type({}, NULL::VARCHAR, NULL::{})", marked, marked_text_type);
     return syntax_.make(
         fmt::format("replace_type({}, NULL::{}, NULL::{})", marked, marked_text_type, wanted_.number_type),
@@ -155,7 +169,15 @@ class query_marker {
   tree convert_numbers(const tree& node) {
     const std::string_view kind = node["class"].text();
     const auto convert = [&](const tree& operand) { return convert_number(operand); };
-    if (kind == "FUNCTION" || kind == "WINDOW") return convert_number_arguments(node);
+    if (kind == "FUNCTION") return convert_number_arguments(node);
+    if (kind == "WINDOW") {
+      if (!has_number_distance(node)) return convert_number_arguments(node);
+      return with(convert_number_arguments(node), "orders", map_members(node["orders"], [&](const tree& order) {
+                    return with(order, "expression", convert(order["expression"]));
+                  }));
+    }
+    if (kind == "SUBQUERY" && node["comparison_type"].text().contains("THAN"))
+      return with(node, "child", convert(node["child"]));
     // DuckDB can't print the plan of `json IN (SELECT number)`. The rule for comparisons removes this cast.
     if (kind == "SUBQUERY" && !wanted_.prefers_numbers && may_pass_text(node["child"]))
       return with(node, "child", syntax_.make("replace_type($1, NULL::JSON, NULL::BIGINT)", {node["child"]}));
@@ -167,16 +189,29 @@ class query_marker {
                   }));
     }
     if (kind != "BETWEEN" && (kind != "COMPARISON" || !node["type"].text().contains("THAN"))) return node;
-    const bool has_number =
-        is_number_constant(node["left"]) || is_number_constant(node["right"]) || is_number_constant(node["lower"]);
-    if (!has_number && !wanted_.prefers_numbers) return node;
-    // JSON compares by its value anyway, also if it has words.
-    return map_members(node, [&](const tree& operand) {
-      if (!may_pass_text(operand)) return operand;
-      return syntax_.make(fmt::format("replace_type(replace_type({0}, NULL::VARCHAR, NULL::{1}), NULL::{1}, NULL::{2})",
-                                      make_marker(number_marker, "$1"), marked_text_type, wanted_.number_type),
-                          {operand});
-    });
+    const std::vector<tree> sides = {node["left"], node["right"], node["lower"]};
+    return map_members(node, [&](const tree& operand) { return convert_compared(operand, sides); });
+  }
+
+  /// JSON compares by its value anyway, also if it has words. The members of rows are compared in pairs.
+  tree convert_compared(const tree& operand, const std::vector<tree>& sides) {
+    if (operand["function_name"].text() == "row") {
+      std::vector<tree> members;
+      for (const tree& member : operand["arguments"].items()) {
+        std::vector<tree> others;
+        for (const tree& side : sides) {
+          const auto items = side["arguments"].items();
+          if (members.size() < items.size()) others.push_back(items[members.size()]["expression"]);
+        }
+        members.push_back(convert_compared(member["expression"], others));
+      }
+      return with_arguments(operand, members);
+    }
+    if (!may_pass_text(operand) || (!wanted_.prefers_numbers && std::ranges::none_of(sides, is_number_constant)))
+      return operand;
+    return syntax_.make(fmt::format("replace_type(replace_type({0}, NULL::VARCHAR, NULL::{1}), NULL::{1}, NULL::{2})",
+                                    make_number_marker(), marked_text_type, wanted_.number_type),
+                        {operand});
   }
 
   tree convert_operands(const tree& node) {
@@ -213,10 +248,8 @@ class query_marker {
 
   /// `RANGE INTERVAL 1 DAY PRECEDING` computes with the order's values.
   tree convert_frame_order(const tree& window) {
-    const auto has_distance = [&](const char* bound) {
-      return window[bound].text().starts_with("EXPR_") && window[bound].text().ends_with("_RANGE");
-    };
-    if (!wanted_.loosens_text || (!has_distance("start") && !has_distance("end"))) return window;
+    if (!wanted_.loosens_text || (!has_distance(window, "start") && !has_distance(window, "end"))) return window;
+    if (has_number_distance(window)) return window;
     return with(window, "orders", map_members(window["orders"], [&](const tree& order) {
                   return with(order, "expression",
                               convert_beside_time(order["expression"], {syntax_.make("NULL::TIMESTAMPTZ")}));

@@ -76,9 +76,11 @@ class plan_tracer {
     for (const tree& entry : definitions["map"].items()) {
       const std::string name(entry["key"].text());
       if (!options_.batch.empty() && name == prepared_query::table_name) {
-        // The values of other batches may differ.
-        for (const column& input : options_.batch)
-          definitions_[name].columns.push_back(read_column(forget_content(input)));
+        // The values of other batches may differ, unless the records' shape says that a text is a number.
+        for (const column& input : options_.batch) {
+          const bool is_number = input.kind == type_kind::text && input.number_scale;
+          definitions_[name].columns.push_back(read_column(is_number ? input : forget_content(input)));
+        }
         continue;
       }
       const traced_relation traced = trace_query(entry["value"]["query_node"], carries);

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include <algorithm>
 #include <utility>
 
 #include "sql/engine/expression_tracer.hpp"
@@ -230,7 +231,10 @@ std::optional<bound_plan> planner::plan(const std::string& text, const plan_requ
     wanted.unites_times = true;
     out = attempt();
   }
-  if (request.batch.empty() && (!out || out->traced.notes.needs_numbers)) {
+  const bool knows_numbers = request.batch.empty() || std::ranges::any_of(request.batch, [](const column& input) {
+                               return input.kind == type_kind::text && input.number_scale;
+                             });
+  if (knows_numbers && (!out || out->traced.notes.needs_numbers)) {
     if (auto computed = plan_with_numbers(query, wanted, request)) out = std::move(computed);
     if (!out && !number_advice_.empty()) throw error{errc::invalid_request, number_advice_};
   }
