@@ -315,6 +315,12 @@ fallback_rules::operands fallback_rules::compare_text(const traced_value& text, 
   if (const std::string target = cast_target(text);
       !is_order && (target.ends_with("int") || target == "integer" || target == "decimal") && !text.uncast->is_loose &&
       may_have_fractions(*text.uncast)) {
+    // Such text is mostly a whole number, for which the binder's cast is right, and much quicker than the key.
+    if (!text.uncast->type->number_scale && (target == "integer" || target == "bigint")) {
+      return std::pair(syntax_.make("CASE WHEN contains($1, '.') THEN $1::DECIMAL(38,18) ELSE $2::DECIMAL(38,18) END",
+                                    {text.uncast->expression, text.expression}),
+                       syntax_.make("$1::DECIMAL(38,18)", {other.expression}));
+    }
     // Without a sample of plain numbers, a word stays an error.
     const char* const key = text.uncast->type->number_scale
                                 ? "moldau_scalar_key($1)"
