@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "sql/column_buffer.hpp"
+#include "sql/error_text.hpp"
 #include "sql/names.hpp"
 
 namespace moldau::sql {
@@ -17,7 +18,8 @@ constexpr std::uint64_t record_query_memory_bytes = std::uint64_t{256} << 20U;
 
 /// The rest of DuckDB's message quotes the generated statement.
 std::string without_statement(const error& why) {
-  std::string out = why.message.substr(0, std::min(why.message.find("\n\nLINE "), why.message.find("\n\tCandidate")));
+  std::string out = shorten_error_text(
+      why.message.substr(0, std::min(why.message.find("\n\nLINE "), why.message.find("\n\tCandidate"))));
   if (out.contains("explicit") && out.contains("VARCHAR")) {
     out += " (cast text as in created::TIMESTAMPTZ or price::DECIMAL(18,2))";
   } else if (out.contains(R"(convert string "" )") || out.contains("convert string '' ")) {
@@ -76,15 +78,21 @@ result<std::unique_ptr<prepared_query>> record_query::prepare(const record_shape
 
 result<record_query::group*> record_query::find_group(record_shape& shape, const part_reader& parts,
                                                       std::size_t index) {
-  MOLDAU_TRY(shape.read(plan_, parts, index, checker_));
-  auto found = groups_.find(shape.key);
-  if (found == groups_.end()) {
-    record_shape described{.is_described = true};
-    MOLDAU_TRY(described.read(plan_, parts, index, checker_));
-    found = groups_.emplace(shape.key, group{.columns = described.columns, .statement = prepare(described)}).first;
+  const group* refused = nullptr;
+  // Only a query that uses text as a number pays for looking at the texts.
+  for (const bool marks_numbers : {false, true}) {
+    shape.marks_numbers = marks_numbers;
+    MOLDAU_TRY(shape.read(plan_, parts, index, checker_));
+    auto found = groups_.find(shape.key);
+    if (found == groups_.end()) {
+      record_shape described{.marks_numbers = marks_numbers, .is_described = true};
+      MOLDAU_TRY(described.read(plan_, parts, index, checker_));
+      found = groups_.emplace(shape.key, group{.columns = described.columns, .statement = prepare(described)}).first;
+    }
+    if (found->second.statement) return &found->second;
+    if (refused == nullptr) refused = &found->second;
   }
-  if (!found->second.statement) return fail(errc::invalid_record, without_statement(found->second.statement.error()));
-  return &found->second;
+  return fail(errc::invalid_record, without_statement(refused->statement.error()));
 }
 
 result<result_batch> record_query::execute(const group& of, std::size_t begin, std::size_t end) {

@@ -187,6 +187,24 @@ class FallbackTypes(SqlTest):
             [(Decimal("3.75"), Decimal("1.875"), "2.25", Decimal("1.75")), (5, 1580446800000)],
         )
 
+    def test_bounds_on_numbers_and_text_select_the_same_records_everywhere(self):
+        amounts = [25, "30.40", 200, "9", None, "100", 19.5]
+        self.send("ranged", [json.dumps({"amount": amount, "order": {"total": amount}}) for amount in amounts])
+        for condition, expected in (
+            ("amount BETWEEN 20 AND 100", [0, 1, 5]),
+            ('"order".total >= 20 AND "order".total < 100', [0, 1]),
+            ("amount NOT BETWEEN 20 AND 30.3", [1, 2, 3, 5, 6]),
+            ("amount IN (9, 25, 30)", [0, 3]),
+            ("(_value->>'amount') IN (9, 25, 30)", [0, 3]),
+            ("greatest(amount, 26) BETWEEN 27 AND 100", [1, 5]),
+            ("amount * 2 BETWEEN 60.8 AND 200", [1, 5]),
+        ):
+            with self.subTest(condition):
+                self.assertEqual(self.rows(f"SELECT _offset FROM ranged WHERE {condition}"), [(at,) for at in expected])
+                self.assertEqual(self.offsets("ranged", condition), expected)
+        view = self.start("--follow", "SELECT count(*) AS n, max(amount) AS top FROM ranged WHERE amount BETWEEN 20 AND 99")
+        self.assertEqual(json.loads(view.stdout.readline())["value"], {"n": 2, "top": "30.40"})
+
     def test_a_number_with_more_digits_than_the_sample_is_not_rounded(self):
         self.send("long", ['{"n": "1"}'] * 4100 + ['{"n": "1.5"}'] + ['{"n": "1"}'] * 4100)
         self.assertIn("1.5 has more digits", self.refusal("SELECT sum(n) FROM long"))
@@ -201,7 +219,9 @@ class FallbackTypes(SqlTest):
             (self.folder / f"{name}.csv").write_text("id;amount\n" + "".join(f"a;{amount}\n" for amount in amounts))
             self.send(name, [json.dumps({"amount": amount}) for amount in amounts])
             for source in (name, f"'{name}.csv'"):
-                remedy = re.search("write (.*), which", self.refusal(f"SELECT sum(amount) FROM {source}"))[1]
+                refusal = self.refusal(f"SELECT sum(amount) FROM {source}")
+                self.assertNotIn("schema", refusal)
+                remedy = re.search("write (.*), which", refusal)[1]
                 self.assertEqual(self.rows(f"SELECT sum({remedy}) FROM {source}"), [(Decimal("1307.25"),)])
         self.assertIn("TRY_CAST", self.sql("SELECT median(amount) FROM gaps")[1])
 
@@ -468,6 +488,17 @@ class FallbackTypes(SqlTest):
                 self.assertEqual(self.rows(f"SELECT n FROM depths WHERE _offset = 1 AND {condition}"), [(2,)])
                 done = self.consume("depths", condition)
                 self.assertEqual((done.code, done.lines, "1000 levels" in done.err), (1, ["1"], True))
+
+    def test_a_deeply_nested_structure_of_a_json_transform_is_refused(self):
+        structure = """repeat('[', {0}) || '"INTEGER"' || repeat(']', {0})"""
+        for function in ("from_json", "from_json_strict", "JSON_TRANSFORM", 'system.main."json_transform_strict"'):
+            with self.subTest(function):
+                call = f"{function}('[[' || id || ']]', {structure})"
+                self.assertIn("1000 levels", self.refusal(f"SELECT {call.format(100_000)} FROM events"))
+                self.assertIn("1000 levels", self.consume("events", f"{call.format(100_000)} IS NULL").err)
+                self.assertEqual(self.offsets("events", f"{call.format(2)} = [[1]]"), [1])
+        out = self.sql("--output", "json", """SELECT from_json(_value, '{"id":"INT"}') FROM events WHERE id = 1""")[0]
+        self.assertEqual(parse_lines(out), [{"""from_json(_value, '{"id":"INT"}')""": {"id": 1}}])
 
     def test_a_deeply_nested_record_fails_alone(self):
         self.send("deep", [json.dumps({"j": "[" * depth + "]" * depth}) for depth in (100_000, 1000)])
