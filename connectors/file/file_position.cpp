@@ -6,7 +6,9 @@
 
 #include <algorithm>
 #include <array>
+#include <memory>
 #include <ranges>
+#include <utility>
 
 #include "moldau/connect/connector.hpp"
 
@@ -127,25 +129,22 @@ result<bool> file_position::is_in(log_file& file) const {
   return has_tail(part);
 }
 
-offset_maker::offset_maker(const other_positions& others) {
-  for (const char* const name : {"position", "inode", "start", "end", "modified", "created", "others", "checksum"}) {
-    entries_.emplace_back(name, value());
-  }
-  entries_[6].second = others.positions;
-  if (!others.details.is_null()) entries_.emplace_back("others_details", others.details);
-}
+offset_maker::offset_maker(other_positions others)
+    : others_(std::move(others)),
+      names_(std::make_shared<data::shared_json_names>(std::vector<value>{
+          "position", "inode", "start", "end", "modified", "created", "others", "checksum", "others_details"})) {}
 
-value offset_maker::make(const file_position& current) {
+value offset_maker::make(const file_position& current) const {
   const auto field = [](std::optional<std::int64_t> number) { return number ? value(*number) : value(); };
-  entries_[0].second = current.bytes;
-  entries_[1].second = field(current.inode);
-  entries_[2].second = field(current.start);
-  entries_[3].second = field(current.end);
-  entries_[4].second = current.modified_ms;
-  entries_[5].second = current.created_ms;
-  entries_[7].second = field(current.checksum);
-  if (current.open_row_bytes <= 0) return value::map(entries_);
-  std::vector<value::entry> all = entries_;
+  std::array<value, 9> fields = {current.bytes,      field(current.inode),    field(current.start),
+                                 field(current.end), current.modified_ms,     current.created_ms,
+                                 others_.positions,  field(current.checksum), others_.details};
+  const std::size_t size = fields.size() - (others_.details.is_null() ? 1 : 0);
+  if (current.open_row_bytes <= 0) {
+    return data::make_map_with_names(names_, size, [&](std::size_t i) { return std::move(fields[i]); });
+  }
+  std::vector<value::entry> all(size);
+  for (std::size_t i = 0; i < size; ++i) all[i] = {names_->all[i], fields[i]};
   all.insert(all.begin() + 8, {"open_row", current.open_row_bytes});
   return value::map(all);
 }

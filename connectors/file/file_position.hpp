@@ -7,6 +7,7 @@
 #include <string_view>
 #include <vector>
 
+#include "data/moved_lists.hpp"
 #include "log_file.hpp"
 #include "moldau/connect/value.hpp"
 
@@ -59,15 +60,16 @@ struct other_positions {
 /// Makes a log's stored offsets: one file's position in fields of its own, and the other files' in texts.
 /// Offsets must be flat, or a Java worker refuses them.
 ///
-/// Keep one for many lines. Each line has an offset, and copying the fields' names is most of its cost.
+/// Keep one for many lines. Each line has an offset, and all of them share the fields' names.
 class offset_maker {
  public:
-  explicit offset_maker(const other_positions& others);
+  explicit offset_maker(other_positions others);
 
-  [[nodiscard]] connect::value make(const file_position& current);
+  [[nodiscard]] connect::value make(const file_position& current) const;
 
  private:
-  std::vector<connect::value::entry> entries_;
+  other_positions others_;
+  data::names_handle names_;
 };
 
 struct stored_log {

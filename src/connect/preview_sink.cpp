@@ -140,8 +140,9 @@ class sink_preview {
 
   result<void> show(const record_view& raw) {
     pending_records rows;
+    std::optional<typed_value> undecoded;
     MOLDAU_TRY(pipeline_.add(pipeline_.register_partition(current_.topic, current_.partition), current_.partition, raw,
-                             std::nullopt, rows));
+                             undecoded, rows));
     MOLDAU_TRY(pipeline_.flush(rows));
     if (rows.all().empty()) return {};
     ++passed_;

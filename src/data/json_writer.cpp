@@ -126,11 +126,11 @@ struct json_writer {
   result<void> write_map(const value& from, int depth) const {
     bool is_object = style.has_compact_maps;
     for (std::size_t i = 0; i < from.map_size(); ++i) is_object &= from.map_key(i).kind() == value_kind::string;
+    if (is_object) return write_object(from, depth);
     using punctuation = std::array<std::string_view, 3>;
-    const auto [before, between, after] = is_object                    ? punctuation{"", ":", ""}
-                                          : style.has_entries_as_pairs ? punctuation{"[", ",", "]"}
-                                                                       : punctuation{R"({"key":)", R"(,"value":)", "}"};
-    to.push_back(is_object ? '{' : '[');
+    const auto [before, between, after] =
+        style.has_entries_as_pairs ? punctuation{"[", ",", "]"} : punctuation{R"({"key":)", R"(,"value":)", "}"};
+    to.push_back('[');
     for (std::size_t i = 0; i < from.map_size(); ++i) {
       if (i > 0) to.push_back(',');
       to += before;
@@ -139,7 +139,19 @@ struct json_writer {
       MOLDAU_TRY(write(from.map_value(i), depth));
       to += after;
     }
-    to.push_back(is_object ? '}' : ']');
+    to.push_back(']');
+    return {};
+  }
+
+  result<void> write_object(const value& from, int depth) const {
+    to.push_back('{');
+    for (std::size_t i = 0; i < from.map_size(); ++i) {
+      if (i > 0) to.push_back(',');
+      if (!append_if_short_and_plain(to, from.map_key(i).text())) MOLDAU_TRY(write(from.map_key(i), depth));
+      to.push_back(':');
+      MOLDAU_TRY(write(from.map_value(i), depth));
+    }
+    to.push_back('}');
     return {};
   }
 

@@ -4,25 +4,19 @@
 #include <charconv>
 #include <cstdint>
 #include <cstdlib>
-#include <new>
 #include <span>
 #include <utility>
 
+#include "data/moved_lists.hpp"
 #include "data/same_text.hpp"
 #include "data/written_numbers.hpp"
 
 namespace moldau::data {
 
-/// The alignment keeps the reference count, which changes for each map, off the cache lines that other threads read.
-struct alignas(64) shared_json_names {
-  std::vector<connect::value> all;
-};
-
 namespace {
 
 using connect::value;
 using connect::value_kind;
-using names_handle = std::shared_ptr<const shared_json_names>;
 
 constexpr int quick_depth_max = 32;
 /// Objects with more members than this are sorted to find repeated names.
@@ -33,44 +27,9 @@ constexpr std::size_t misses_per_lesson = 16;
 constexpr std::size_t kept_bytes_max = 1U << 20U;
 constexpr std::size_t usual_stack_size = 32;
 
-value* items_in(connect::abi::block* body) {
-  return reinterpret_cast<value*>(body + 1);
-}
-
-/// The block of an array or a map, with `extra_bytes` after its `size` values.
-connect::abi::block* allocate_list(std::size_t size, std::size_t extra_bytes, void (*destroy)(connect::abi::block*)) {
-  void* const memory =
-      size > UINT32_MAX ? nullptr : std::malloc(sizeof(connect::abi::block) + (size * sizeof(value)) + extra_bytes);
-  if (memory == nullptr) throw std::bad_alloc();
-  return new (memory)
-      connect::abi::block{.references = 1, .size = static_cast<std::uint32_t>(size), .destroy = destroy};
-}
-
-/// As `value::array` and `value::map`, which would count each reference up and down again.
-value move_into_list(value_kind kind, std::span<value> items) {
-  connect::abi::block* const body = allocate_list(items.size(), 0, [](connect::abi::block* gone) {
-    std::destroy_n(items_in(gone), gone->size);
-    std::free(gone);
-  });
-  std::uninitialized_move(items.begin(), items.end(), items_in(body));
-  return value(connect::abi::value{.kind = static_cast<std::uint8_t>(kind), .body = body});
-}
-
-/// Takes every second of `entries`. The keys count no references: a handle after the last value keeps them all alive.
+/// Takes every second of `entries`.
 value move_into_map(const names_handle& names, std::span<value> entries) {
-  connect::abi::block* const body = allocate_list(entries.size(), sizeof names, [](connect::abi::block* gone) {
-    for (std::size_t i = 1; i < gone->size; i += 2) std::destroy_at(items_in(gone) + i);
-    std::destroy_at(reinterpret_cast<names_handle*>(items_in(gone) + gone->size));
-    std::free(gone);
-  });
-  value* const to = items_in(body);
-  const value* name = names->all.data();
-  for (std::size_t i = 0; i < entries.size(); i += 2) {
-    new (to + i) value((name++)->raw());
-    new (to + i + 1) value(std::move(entries[i + 1]));
-  }
-  new (to + entries.size()) names_handle(names);
-  return value(connect::abi::value{.kind = static_cast<std::uint8_t>(value_kind::map), .body = body});
+  return make_map_with_names(names, entries.size() / 2, [&](std::size_t i) { return std::move(entries[(2 * i) + 1]); });
 }
 
 bool take_expected_name(json_cursor& in, std::string_view quoted) {

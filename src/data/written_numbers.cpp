@@ -77,6 +77,24 @@ decimal_digits digits_of_number(const value& number) {
   return {is_negative, std::move(digits), power};
 }
 
+/// The short way for the usual number, such as 2.50. Nothing if its shortest digits don't fit that many.
+std::optional<std::string> plain_text_of_float(double number, std::size_t fraction_digits) {
+  // Beyond this, the fixed format has exact digits where the shortest form has zeros.
+  constexpr double exact_max = 1e15;
+  if (!(std::abs(number) < exact_max)) return std::nullopt;
+  std::array<char, 32> buffer;  // NOLINT(cppcoreguidelines-pro-type-member-init): only the written part is read
+  const auto [end, failure] =
+      std::to_chars(buffer.data(), buffer.data() + buffer.size(), number, std::chars_format::fixed);
+  if (failure != std::errc()) return std::nullopt;
+  const std::string_view text(buffer.data(), end);
+  const std::size_t present = text.size() - std::min(text.find('.'), text.size() - 1) - 1;
+  if (present > fraction_digits) return std::nullopt;
+  std::string out(text);
+  if (present == 0 && fraction_digits > 0) out.push_back('.');
+  for (std::size_t i = present; i < fraction_digits; ++i) out.push_back('0');
+  return out;
+}
+
 value attach_notation(const value& number, number_notation notation) {
   connect::abi::value raw = number.share();
   std::memcpy(&raw.reserved, &notation, sizeof notation);
@@ -87,6 +105,9 @@ value attach_notation(const value& number, number_notation notation) {
 
 std::string written_text(const value& number) {
   const auto notation = std::bit_cast<number_notation>(number.raw().reserved);
+  if (notation.letter == 0 && notation.has_exact_digits == 0 && number.kind() == value_kind::float64) {
+    if (auto plain = plain_text_of_float(number.number(), notation.fraction_digits)) return *std::move(plain);
+  }
   decimal_digits from = digits_of_number(number);
   const std::int64_t exponent = notation.letter == 0 ? 0 : from.power - notation.mantissa_power;
   if (notation.has_exact_digits != 0) {

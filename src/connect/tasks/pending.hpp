@@ -18,8 +18,8 @@ namespace moldau::connect {
 class pending_records {
  public:
   /// `topic` must live until `clear`. Headers of `raw` are left out.
-  void add(std::string_view topic, std::int32_t partition, const record_view& raw, typed_value key,
-           typed_value content) {
+  void add(std::string_view topic, std::int32_t partition, const record_view& raw, typed_value&& key,
+           typed_value&& content) {
     values_.push_back(std::move(key));
     const typed_value& first = values_.back();
     raw_.push_back({.topic = detail::lend(topic),

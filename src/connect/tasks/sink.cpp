@@ -357,8 +357,8 @@ result<void> sink_runner::convert(prepared_batch& prepared) {
   sink_pipeline::topic_state& topic = pipeline_.register_partition(partition.topic, partition.partition.value());
   for (std::size_t i = 0; i < batch.size(); ++i) {
     std::optional<typed_value> content;
-    if (i < prepared.values.size()) content = std::move(prepared.values[i]);
-    MOLDAU_TRY(pipeline_.add(topic, partition.partition.value(), batch.records()[i], std::move(content), pending_));
+    if (i < prepared.values.size()) content.emplace(std::move(prepared.values[i]));
+    MOLDAU_TRY(pipeline_.add(topic, partition.partition.value(), batch.records()[i], content, pending_));
   }
   pending_raw_.push_back(batch);
   const std::int64_t next = batch.next_offset().value();

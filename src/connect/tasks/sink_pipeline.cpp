@@ -48,13 +48,18 @@ bool is_unopened_envelope(const value& one) {
 
 /// The name of the row's first field that holds the placeholder.
 std::optional<std::string_view> find_placeholder_field(const value& row, const data::value_placeholder& placeholder) {
-  for (std::size_t i = 0; i < row.map_size(); ++i) {
-    if (placeholder.matches(row.map_value(i))) return row.map_key(i).text();
+  // Every field of every row comes here, and most are numbers or texts that are too short for any of its forms.
+  const auto matches = [&, size_min = placeholder.text().size()](const value& one) {
+    const bool has_parts = one.kind() >= value_kind::array && one.kind() <= value_kind::structure;
+    return (has_parts || one.bytes().size() >= size_min) && placeholder.matches(one);
+  };
+  for (std::size_t i = 0, size = row.map_size(); i < size; ++i) {
+    if (matches(row.map_value(i))) return row.map_key(i).text();
   }
   if (row.kind() != value_kind::structure) return std::nullopt;
   const auto fields = row.items();
   for (std::size_t i = 0; i < fields.size(); ++i) {
-    if (placeholder.matches(fields[i])) return row.type().field_name(i);
+    if (matches(fields[i])) return row.type().field_name(i);
   }
   return std::nullopt;
 }
@@ -111,7 +116,7 @@ sink_pipeline::topic_state& sink_pipeline::register_partition(std::string_view t
 }
 
 result<void> sink_pipeline::add(topic_state& topic, std::int32_t partition, const record_view& raw,
-                                std::optional<typed_value> decoded, pending_records& to) {
+                                std::optional<typed_value>& decoded, pending_records& to) {
   const handled_record which{topic.name, partition, &raw};
   if (sink_.deletions == deletion_form::skipped &&
       std::ranges::count(raw.headers, data::resent_header, &header_view::key) > 0) {
@@ -134,8 +139,8 @@ result<void> sink_pipeline::add_row(topic_state& topic, const handled_record& wh
   const record_view& raw = *which.original;
   pass_advice(topic);
   if (sink_.upserts && !raw.key) check_order(topic);
-  check_envelopes(topic, row);
-  if (chain_->empty()) {
+  if (row.key.value.map_size() == 2 || row.content.value.map_size() == 2) check_envelopes(topic, row);
+  if (chain_->empty() && row.content.value.kind() >= value_kind::map) {
     MOLDAU_TRY_ASSIGN(const bool is_kept, check_placeholder(topic, which, row.content.value));
     if (!is_kept) return {};
   }

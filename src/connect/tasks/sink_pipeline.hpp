@@ -41,9 +41,9 @@ class sink_pipeline {
   /// Returns the state of the partition's topic.
   topic_state& register_partition(std::string_view topic, std::int32_t partition);
   /// Adds the record to `to`, unless it is skipped. Some records wait for `flush`, and `raw` must live until then.
-  /// `decoded` is the record's value, if that is decoded already.
+  /// `decoded` is the record's value, if that is decoded already, and is consumed.
   [[nodiscard]] result<void> add(topic_state& topic, std::int32_t partition, const record_view& raw,
-                                 std::optional<typed_value> decoded, pending_records& to);
+                                 std::optional<typed_value>& decoded, pending_records& to);
   [[nodiscard]] result<void> flush(pending_records& to);
 
   /// Adds advice to the sink's refusal of a record.

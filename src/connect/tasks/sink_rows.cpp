@@ -167,14 +167,13 @@ std::expected<std::optional<sink_row>, stage_error> sink_rows::read(const named_
     out = std::unexpected(stage_error{stage::key_converter, keys.class_name, std::move(key).error()});
     return out;
   }
-  result<typed_value> content =
-      decoded ? result<typed_value>(std::move(*decoded)) : convert_part(*values.by, topic, raw, raw.value);
-  decoded.reset();
+  result<typed_value> content = decoded ? result<typed_value>() : convert_part(*values.by, topic, raw, raw.value);
   if (!content) {
     refuse_value(std::move(content).error());
     return out;
   }
-  sink_row& row = out->emplace(*std::move(key), *std::move(content));
+  sink_row& row = out->emplace(*std::move(key), std::move(decoded ? *decoded : *content));
+  decoded.reset();
   if (!is_active_ && !finds_truncations_) return out;
   if (result<bool> is_kept = prepare(topic, raw, row, history); !is_kept) {
     refuse_value(std::move(is_kept).error());
