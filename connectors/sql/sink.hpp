@@ -39,6 +39,9 @@ class sql_sink final : public connect::identical_tasks {
 
 /// Writes what one `put` brings in one transaction, together with how far the partitions are (`offset_table`). A record
 /// that the database refuses is reported, and the others are written.
+///
+/// sink.cpp has the task's life and the course of a batch. The steps are in sink_positions.cpp, sink_plans.cpp and
+/// sink_transaction.cpp.
 class sql_sink_task final : public connect::sink_task {
  public:
   result<void> start(const connect::settings& with, connect::sink_context& context) override;

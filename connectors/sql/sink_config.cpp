@@ -3,6 +3,7 @@
 #include "access.hpp"
 #include "data/opt_in_settings.hpp"
 #include "data/wrapped_rows.hpp"
+#include "offset_table.hpp"
 
 namespace moldau::connectors::sql {
 
@@ -264,6 +265,11 @@ std::string sink_options::table_for(std::string_view topic) const {
     if (!stays) one = '_';
   }
   return out;
+}
+
+std::string offsets_table_name(const connect::settings& with) {
+  return std::string(with.has("offsets.table") ? connect::detail::trim(with.text("offsets.table"))
+                                               : offset_table::default_name);
 }
 
 }  // namespace moldau::connectors::sql

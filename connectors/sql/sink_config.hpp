@@ -68,4 +68,7 @@ struct sink_options {
 [[nodiscard]] connect::config_definition sink_definition();
 [[nodiscard]] std::vector<connect::config_mistake> check_sink(const connect::settings& with);
 
+/// `offsets.table`, or its default. Empty: the sink stores no positions.
+[[nodiscard]] std::string offsets_table_name(const connect::settings& with);
+
 }  // namespace moldau::connectors::sql
