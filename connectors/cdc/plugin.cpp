@@ -2,6 +2,7 @@
 
 #include "cdc/postgres/postgres_source.hpp"
 #include "cdc/transforms/outbox.hpp"
+#include "cdc/transforms/table_router.hpp"
 #include "cdc/transforms/unwrap.hpp"
 
 namespace cdc = moldau::connectors::cdc;
@@ -13,5 +14,8 @@ MOLDAU_CONNECT_LIBRARY(
         .transform<cdc::unwrap_transform>({.class_name = "io.debezium.transforms.ExtractNewRecordState",
                                            .version = cdc::debezium_version,
                                            .aliases = {"io.debezium.transforms.UnwrapFromEnvelope"}})
+        .transform<cdc::table_router>({.class_name = "io.debezium.transforms.ByLogicalTableRouter",
+                                       .version = cdc::debezium_version,
+                                       .aliases = {"io.debezium.transforms.ToLogicalTopicRouter"}})
         .transform<cdc::outbox_transform>({.class_name = "io.debezium.transforms.outbox.EventRouter",
                                            .version = cdc::debezium_version}))

@@ -13,7 +13,9 @@ constexpr sql::parameter_rule setting_rules[] = {
     {treatment::refused, "signal.kafka.topic", "",
      "Signals can't be read from a topic; use signal.data.collection or signal.file"},
     {treatment::refused, "notification.enabled.channels", "log jmx", "Notifications aren't supported"},
-    {treatment::refused, "converters post.processors", "", "Java classes can't be loaded"},
+    {treatment::refused, "converters", "", "Java classes can't be loaded"},
+    {treatment::refused, "post.processors", "",
+     "Java classes can't be loaded. To get unchanged large values, set REPLICA IDENTITY FULL on their table"},
     {treatment::refused, "topic.naming.strategy",
      "io.debezium.schema.SchemaTopicNamingStrategy io.debezium.schema.DefaultTopicNamingStrategy",
      "Java classes can't be loaded; use RegexRouter"},
@@ -25,9 +27,10 @@ constexpr sql::parameter_rule setting_rules[] = {
      "io.debezium.connector.mariadb.MariaDbSourceInfoStructMaker",
      "Java classes can't be loaded"},
     {treatment::refused, "snapshot.query.mode", "select_all", "Use snapshot.select.statement.overrides"},
-    {treatment::refused, "column.propagate.source.type datatype.propagate.source.type", "",
-     "Schemas can't carry the columns' declared types"},
-    {treatment::refused, "include.schema.comments", "false", "Schemas can't carry comments"},
+    {treatment::ignored, "column.propagate.source.type datatype.propagate.source.type", "",
+     "Schemas get no __debezium.source.column parameters. With moldau.edition=2027, the SQL sink creates the source's "
+     "types without them"},
+    {treatment::ignored, "include.schema.comments", "false", "Schemas don't carry comments"},
     {treatment::refused, "replica.identity.autoset.values", "", "Run ALTER TABLE ... REPLICA IDENTITY yourself"},
     {treatment::refused, "slot.stream.params", "", "The options of pgoutput can't be changed"},
     {treatment::refused, "xmin.fetch.interval.ms", "0", "source.xmin is always null"},
@@ -102,14 +105,13 @@ setting_review review_settings(const settings& with, const config_definition& de
     const sql::parameter_rule* const rule = setting_rule_for(key);
     // The worker warns of unknown keys.
     if (rule == nullptr) continue;
+    const std::string_view given = trim(text);
+    const auto is_given = [&](std::string_view one) { return equals_without_case(one, given); };
+    if (std::ranges::any_of(sql::split_words(rule->values), is_given)) continue;
     if (rule->how == treatment::ignored) {
       out.warnings.push_back(key + " is ignored. " + std::string(rule->note));
-    } else if (rule->how == treatment::refused && !trim(text).empty()) {
-      const std::string_view given = trim(text);
-      const auto harmless = sql::split_words(rule->values);
-      if (std::ranges::none_of(harmless, [&](std::string_view one) { return equals_without_case(one, given); })) {
-        out.refused.push_back({key, key + " is refused. " + std::string(rule->note)});
-      }
+    } else if (rule->how == treatment::refused && !given.empty()) {
+      out.refused.push_back({key, key + " is refused. " + std::string(rule->note)});
     }
   }
   return out;

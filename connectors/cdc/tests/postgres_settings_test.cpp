@@ -57,6 +57,7 @@ TEST_F(PostgresCapture, ASettingIsHonouredOrRefusedByName) {
   EXPECT_EQ(refused("database.sslmode", "require"), "database.hostname") << "the server has no TLS";
   EXPECT_EQ(refused("database.ssl", "true"), "database.hostname");
   EXPECT_EQ(refused("xmin.fetch.interval.ms", "0"), "");
+  EXPECT_EQ(refused("column.propagate.source.type", ".*"), "");
 
   run("CREATE TABLE t (id int PRIMARY KEY); CREATE TABLE u (id int); INSERT INTO t VALUES (1); INSERT INTO u VALUES "
       "(1)");
