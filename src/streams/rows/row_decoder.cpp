@@ -16,6 +16,10 @@ using connect::bad_data;
 using connect::value;
 using connect::value_kind;
 
+constexpr std::string_view truncation_advice =
+    "Streams can't delete all rows at once. To continue with the earlier rows, set on_read_error to skip the record. "
+    "skipped.operations=t in the source connector keeps such records out of the topic";
+
 /// PostgreSQL doesn't log a large value that an update left unchanged, so change data capture sends a placeholder.
 bool is_placeholder(const value& column) {
   if (column.items().size() == 1) return is_placeholder(column.items()[0]);
@@ -68,9 +72,12 @@ result<std::optional<bytes_view>> row_decoder::decode(std::optional<bytes_view> 
     MOLDAU_TRY_ASSIGN(plain, how_.part == row_part::value ? read_row(*from) : read_key(*from));
   }
   if (plain.is_null() && how_.needs_key) {
+    // A key is read before its value, which would tell the two causes apart.
     return bad_data(
-        "a table's record needs a key, and this one has none. Give the source connector the transform ValueToKey, or "
-        "read the topic as a stream and call select_key and to_table");
+        "a table's record needs a key, and this one has none. If no record has one, give the source connector the "
+        "transform ValueToKey, or read the topic as a stream and call select_key and to_table. Otherwise this may be "
+        "the record of a TRUNCATE, and " +
+        std::string(truncation_advice));
   }
   if (plain.is_null()) return std::nullopt;
   text_.clear();
@@ -106,9 +113,7 @@ result<value> row_decoder::read_row(bytes_view from) {
   MOLDAU_TRY_ASSIGN(const data::row_change change, data::read_readable_row(content));
   if (change.operation == data::row_operation::remove) return value();
   if (change.operation == data::row_operation::truncate) {
-    return bad_data(
-        "the record says that its table was truncated, and Streams can't delete all rows at once. To keep the rows, "
-        "skip the record with on_read_error");
+    return bad_data("the record says that its table was truncated, and " + std::string(truncation_advice));
   }
   const value& row = change.row.value;
   if (row.kind() != value_kind::map) {

@@ -116,5 +116,34 @@ TEST(RowTable, FollowsUpdatesAndDeletions) {
   }
 }
 
+TEST(RowTable, ATruncationFailsWithARemedyThatWorks) {
+  for (const bool is_global : {false, true}) {
+    builder flow;
+    const auto orders = row_stream(flow, "orders");
+    const auto customer_of = [](const row& order) { return order.text("customer"); };
+    const auto name_of = [](const row&, const row& customer) { return customer.text("name"); };
+    (is_global ? orders.join(global_row_table(flow, "customers"), customer_of, name_of)
+               : orders.select_key(customer_of).join(row_table(flow, "customers"), name_of))
+        .to("out");
+    const auto truncate = [](topology_driver& driver, const char* topic) {
+      driver.send_bytes(topic, {.key = {}, .value = event("t", "null"), .timestamp_ms = 1});
+    };
+    for (const char* topic : {"customers", "orders"}) {
+      topology_driver failing(flow);
+      EXPECT_THAT([&] { truncate(failing, topic); },
+                  ThrowsMessage<std::runtime_error>(HasSubstr("set on_read_error to skip")));
+    }
+
+    topology_driver driver(flow, {.on_error = [](const failed_record&) { return on_error::skip; }});
+    driver.send_bytes("customers", {.key = key_seven, .value = event("r", R"({"name":"Ada"})"), .timestamp_ms = 1});
+    truncate(driver, "customers");
+    truncate(driver, "orders");
+    driver.send_bytes("orders", {.key = {}, .value = R"({"customer":7})", .timestamp_ms = 1});
+    const auto joined = driver.take_bytes("out");
+    ASSERT_EQ(joined.size(), 1);
+    EXPECT_EQ(joined[0].value, "Ada");
+  }
+}
+
 }  // namespace
 }  // namespace moldau::streams
