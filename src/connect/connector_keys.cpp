@@ -9,6 +9,7 @@
 
 #include "connect/converters/auto_converter.hpp"
 #include "connect/declared_keys.hpp"
+#include "connect/transforms/unavailable.hpp"
 #include "connect/validation.hpp"
 
 namespace moldau::connect {
@@ -71,6 +72,8 @@ ignored_reason check_connector_key(plugins& known, const plugin& type, const set
   if (name == "consumer.override.enable.auto.commit" && config.flag(name)) {
     return "the worker commits what a sink has written";
   }
+  // The worker reads it for sinks and for transforms.
+  if (name == placeholder_key && (type.kind == abi::plugin_kind::sink || config.has("transforms"))) return {};
   const bool is_topic_rule = type.kind == abi::plugin_kind::source && name.starts_with("topic.creation.");
   if (is_topic_rule || is_declared_key(defined, name)) return {};
   return fmt::format("{} declares no such property", type.class_name);

@@ -46,6 +46,14 @@ bool is_unopened_envelope(const value& one) {
          one["schema"].find("optional") != nullptr;
 }
 
+/// Whether the sink keeps the stored value of a field that holds the placeholder, or refuses the record itself. A sink
+/// with a default for the setting does so in its upserts, and one without a default once it is given the setting.
+bool handles_placeholder(const config_definition& keys, const sink_declaration& sink, const settings& config) {
+  const auto own = std::ranges::find(keys, placeholder_key, &config_key::name);
+  if (own == keys.end()) return false;
+  return own->default_value.value_or("").empty() ? config.has(placeholder_key) : sink.upserts;
+}
+
 /// The name of the row's first field that holds the placeholder.
 std::optional<std::string_view> find_placeholder_field(const value& row, const data::value_placeholder& placeholder) {
   // Every field of every row comes here, and most are numbers or texts that are too short for any of its forms.
@@ -81,11 +89,9 @@ result<void> sink_pipeline::start(std::function<void(const std::string&)> advise
   if (detecting != nullptr && sink_.prints_values && chain_->empty()) detecting->keep_text();
   const settings with({}, env_.config);
   rows_.emplace(sink_, with, wants_rows());
-  const config_definition keys = env_.connector->definition();
-  const auto own = std::ranges::find(keys, "unavailable.value.placeholder", &config_key::name);
-  const bool is_handled = own != keys.end() && (!own->default_value.value_or("").empty() || with.has(own->name));
-  if (!is_handled) placeholder_ = read_placeholder(with);
-  refuses_placeholder_ = sink_.ids == document_ids::from_keys && with.flag(data::opt_in::rows);
+  if (!handles_placeholder(env_.connector->definition(), sink_, with)) placeholder_ = read_placeholder(with);
+  const bool passes_records_on = sink_.rows == row_need::none && chain_->empty();
+  refuses_placeholder_ = !passes_records_on && (with.flag(data::opt_in::rows) || with.flag(data::opt_in::typed_values));
   return {};
 }
 
@@ -137,7 +143,7 @@ result<void> sink_pipeline::add_row(topic_state& topic, const handled_record& wh
                                     pending_records& to) {
   if (row.is_truncation) return add_truncation(topic, which, row, to);
   const record_view& raw = *which.original;
-  pass_advice(topic);
+  if (!topic.history.advice.empty()) pass_advice(topic);
   if (sink_.upserts && !raw.key) check_order(topic);
   if (row.key.value.map_size() == 2 || row.content.value.map_size() == 2) check_envelopes(topic, row);
   if (chain_->empty() && row.content.value.kind() >= value_kind::map) {
@@ -222,7 +228,7 @@ result<void> sink_pipeline::flush(pending_records& to) {
 result<void> sink_pipeline::add_transformed(topic_state& topic, const handled_record& which, record one,
                                             pending_records& to) {
   rows_->adapt(*which.original, one, topic.history);
-  pass_advice(topic);
+  if (!topic.history.advice.empty()) pass_advice(topic);
   MOLDAU_TRY_ASSIGN(const bool is_kept, check_placeholder(topic, which, one.value));
   if (is_kept) to.add(std::move(one));
   return {};
@@ -234,7 +240,10 @@ result<bool> sink_pipeline::check_placeholder(topic_state& topic, const handled_
   if (!field) return true;
   if (refuses_placeholder_) {
     error why = refuse_placeholder(*field).error();
-    why.message += ". To overwrite the stored value with the placeholder, set unavailable.value.placeholder to nothing";
+    why.message +=
+        ". That doesn't change the records that are in the topic already. Skip those with errors.tolerance=all, and "
+        "send their rows again with an incremental snapshot. Or set unavailable.value.placeholder to nothing, which "
+        "writes the placeholder";
     MOLDAU_TRY(errors_.give_up(stage::task_put, env_.connector->class_name, which, why));
     return false;
   }
@@ -266,7 +275,7 @@ void sink_pipeline::check_envelopes(topic_state& topic, const sink_row& row) {
 }
 
 void sink_pipeline::pass_advice(topic_state& topic) {
-  if (!topic.history.advice.empty()) advise_(std::exchange(topic.history.advice, {}));
+  advise_(std::exchange(topic.history.advice, {}));
 }
 
 void sink_pipeline::check_order(topic_state& topic) {

@@ -10,9 +10,10 @@
 /// computed from it would be wrong.
 namespace moldau::connect {
 
+inline constexpr std::string_view placeholder_key = "unavailable.value.placeholder";
+
 [[nodiscard]] inline data::value_placeholder read_placeholder(const settings& with) {
-  constexpr std::string_view key = "unavailable.value.placeholder";
-  return data::value_placeholder(with.has(key) ? with.text(key) : data::default_placeholder);
+  return data::value_placeholder(with.has(placeholder_key) ? with.text(placeholder_key) : data::default_placeholder);
 }
 
 [[nodiscard]] inline std::unexpected<error> refuse_placeholder(std::string_view field) {

@@ -318,24 +318,85 @@ class Copies(EditionTest):
             self.until(f"{table} has the row", lambda table=table: self.postgres_rows(table))
             self.assertEqual(self.postgres_rows(table), [{"id": 1, "rate": rate, "long": Decimal("1234567890123456.78")}])
 
-    def test_the_placeholder_of_an_unchanged_large_value_is_reported_or_refused(self):
+    def test_the_placeholder_of_an_unchanged_large_value_is_refused_or_reported(self):
         large = "(SELECT string_agg(md5(g::text), '') FROM generate_series(1, 500) g)"
         topic = self.capture("docs", "id int PRIMARY KEY, n int, body text", f"(1, 1, {large})")
-        self.create("docs-file", self.file_sink(topic, "docs"))
+        unwrap = {"transforms": "t", "transforms.t.type": "io.debezium.transforms.ExtractNewRecordState"}
+        refusing = {"docs-file": self.file_sink(topic, "docs"),
+                    "docs-unwrapped": self.file_sink(topic, "unwrapped") | unwrap | {"value.converter.rows": "false"},
+                    "docs-log": self.postgres_sink(topic, "docs_log") | {"auto.create": "true"}}
+        for name, settings in refusing.items():
+            self.create(name, settings)
         self.create("docs-short", self.file_sink(topic, "short") | transform("ReplaceField$Value", exclude="body"))
+        self.create("docs-events", self.file_sink(topic, "events") | {"value.converter.rows": "false"})
+        self.create("docs-old", self.postgres_sink(topic, "docs_old")
+                    | {"auto.create": "true", "moldau.edition": "none", "value.converter.rows": "true"})
         self.create("docs", self.postgres_sink(topic, "docs") | UPSERTS)
         self.until("the row arrives", lambda: self.file_rows("docs"))
         self.postgres.run("UPDATE docs SET n = 2", "shop")
-        self.wait_for_status("docs-file", "in place of the field body", "REPLICA IDENTITY FULL")
-        self.until("the others have the update", lambda: len(self.file_rows("short")) == 2
+        for name in refusing:
+            self.wait_for_status(name, "FAILED", "the field body holds only the placeholder", "REPLICA IDENTITY FULL")
+        self.wait_for_status("docs-old", "in place of the field body", "REPLICA IDENTITY FULL")
+        self.until("the others have the update", lambda: len(self.file_rows("short")) == len(self.file_rows("events")) == 2
                    and self.postgres_rows("docs") == self.postgres_rows("docs", "shop"))
-        for name in ("docs", "docs-short"):
+        for name in ("docs", "docs-short", "docs-events"):
             self.assertNotIn("REPLICA", self.status(name))
+
+        self.postgres.run("ALTER TABLE docs REPLICA IDENTITY FULL; UPDATE docs SET n = 3", "shop")
+        self.create("docs-skipping", self.file_sink(topic, "skipping") | {"errors.tolerance": "all"})
+        writing = self.file_sink(topic, "writing") | {"unavailable.value.placeholder": ""}
+        self.create("docs-writing", writing)
+        self.until("both remedies work", lambda: len(self.file_rows("skipping")) == 2 and len(self.file_rows("writing")) == 3)
+        self.assertEqual(self.file_rows("skipping")[-1:], self.postgres_rows("docs", "shop"))
+        self.assertEqual(self.file_rows("writing")[1]["body"], "__debezium_unavailable_value")
+        checked = self.check(writing)
+        self.assertNotIn("ignored", checked.out + checked.err)
+
+        self.create("docs-late", self.postgres_sink(topic, "docs_late") | UPSERTS
+                    | transform("Sql", query="SELECT * FROM record WHERE n = 2"))
+        self.wait_for_status("docs-late", "docs_late has no such row")
         search = {"connector.class": "io.confluent.connect.elasticsearch.ElasticsearchSinkConnector",
                   "topics": topic, "connection.url": f"http://127.0.0.1:{free_port()}"}
         # The refusal needs no server. The sink begins with the update, so that it doesn't wait to write the row before.
         self.create("docs-search", search | transform("Sql", query="SELECT * FROM record WHERE n = 2"))
         self.wait_for_status("docs-search", "FAILED", "the field body holds only the placeholder")
+
+    def test_the_guides_router_copies_two_shards_into_one_table(self):
+        self.postgres.run("CREATE TABLE orders_1 (id int PRIMARY KEY, sum numeric(9,2)); CREATE TABLE orders_2 (LIKE orders_1 "
+                          "INCLUDING ALL); CREATE TABLE orders_old (LIKE orders_1 INCLUDING ALL); INSERT INTO orders_1 VALUES "
+                          "(1, 1.5), (2, 2); INSERT INTO orders_2 VALUES (1, 2.5), (2, 3); INSERT INTO orders_old VALUES (9, 9)",
+                          "shop")
+        topic = "shards.public.orders"
+        self.tool("topic", "create", topic)
+        registry = {f"{part}.converter.schema.registry.url": self.registry for part in ("key", "value")}
+        router = {"transforms": "shards", "transforms.shards.type": "io.debezium.transforms.ByLogicalTableRouter",
+                  "transforms.shards.topic.regex": "(.*)orders_[0-9]+", "transforms.shards.topic.replacement": "$1orders"}
+        # Avro's registry refuses a second table's schema unless it has the first one's name.
+        source = self.capturing_source("shards") | router | registry | {
+            "table.include.list": "public.orders_.*", "key.converter": "AvroConverter", "value.converter": "AvroConverter",
+            "column.propagate.source.type": ".*"}
+        self.create("shards", source)
+        self.create("orders", self.postgres_sink(topic, "orders") | UPSERTS | registry)
+        self.until("the rows arrive", lambda: self.ids("orders") == [1, 1, 2, 2])
+        self.postgres.run("UPDATE orders_2 SET sum = 4 WHERE id = 1; DELETE FROM orders_1 WHERE id = 2", "shop")
+        self.until("one shard's row is gone", lambda: self.ids("orders") == [1, 1, 2])
+        self.assertCountEqual([(row["__dbz__physicalTableIdentifier"], row["id"], row["sum"]) for row in self.postgres_rows("orders")],
+                              [(f"{topic}_1", 1, Decimal("1.5")), (f"{topic}_2", 1, 4), (f"{topic}_2", 2, 3)])
+        self.assertIn(f"{topic}_old", self.tool("topic", "list").split())
+        self.assertIn("column.propagate.source.type is ignored", self.worker.log_text())
+
+    def test_the_router_may_shorten_or_omit_the_keys_new_field(self):
+        router = {"transforms": "t", "transforms.t.type": "io.debezium.transforms.ByLogicalTableRouter",
+                  "key.converter": "JsonConverter", "key.converter.schemas.enable": "false",
+                  "transforms.t.topic.regex": ".*", "transforms.t.topic.replacement": "routed"}
+        self.tool("topic", "create", "routed")
+        self.capture("east", "id int PRIMARY KEY", "(1)", router | {
+            "transforms.t.key.field.name": "shard", "transforms.t.key.field.regex": r".*\.(\w+)",
+            "transforms.t.key.field.replacement": "$1"})
+        self.capture("west", "id int PRIMARY KEY", "(2)", router | {"transforms.t.key.enforce.uniqueness": "false"})
+        read = ("consume", "routed", "-e", "-f", "%k\\n")
+        self.until("both rows are sent", lambda: len(self.tool(*read).split()) == 2)
+        self.assertCountEqual(self.tool(*read).split(), ['{"id":1,"shard":"east"}', '{"id":2}'])
 
     def test_an_outbox_payload_in_plain_json_is_unchanged(self):
         payload = '{"note":null,"tags":[],"items":[{"n":1},{"n":2.5,"gift":true}]}'
