@@ -7,6 +7,7 @@ from decimal import Decimal
 
 from pipelines import EDITION, PLAIN_JSON, UPSERTS, PipelineTest, transform
 from testbed.guide import example
+from testbed.guide import settings as guide_settings
 from testbed.ports import free_port
 from testbed.servers import databases
 from testbed.tool import run
@@ -369,8 +370,7 @@ class Copies(EditionTest):
         topic = "shards.public.orders"
         self.tool("topic", "create", topic)
         registry = {f"{part}.converter.schema.registry.url": self.registry for part in ("key", "value")}
-        router = {"transforms": "shards", "transforms.shards.type": "io.debezium.transforms.ByLogicalTableRouter",
-                  "transforms.shards.topic.regex": "(.*)orders_[0-9]+", "transforms.shards.topic.replacement": "$1orders"}
+        router = guide_settings("cdc.md", "ByLogicalTableRouter")
         # Avro's registry refuses a second table's schema unless it has the first one's name.
         source = self.capturing_source("shards") | router | registry | {
             "table.include.list": "public.orders_.*", "key.converter": "AvroConverter", "value.converter": "AvroConverter",
