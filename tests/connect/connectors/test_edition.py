@@ -338,7 +338,8 @@ class Copies(EditionTest):
         for name in refusing:
             self.wait_for_status(name, "FAILED", "the field body holds only the placeholder", "REPLICA IDENTITY FULL")
         self.wait_for_status("docs-old", "in place of the field body", "REPLICA IDENTITY FULL")
-        self.until("the others have the update", lambda: len(self.file_rows("short")) == len(self.file_rows("events")) == 2
+        self.until("the others have the update",
+                   lambda: len(self.file_rows("short")) == len(self.file_rows("events")) == 2
                    and self.postgres_rows("docs") == self.postgres_rows("docs", "shop"))
         for name in ("docs", "docs-short", "docs-events"):
             self.assertNotIn("REPLICA", self.status(name))
@@ -347,7 +348,8 @@ class Copies(EditionTest):
         self.create("docs-skipping", self.file_sink(topic, "skipping") | {"errors.tolerance": "all"})
         writing = self.file_sink(topic, "writing") | {"unavailable.value.placeholder": ""}
         self.create("docs-writing", writing)
-        self.until("both remedies work", lambda: len(self.file_rows("skipping")) == 2 and len(self.file_rows("writing")) == 3)
+        self.until("both remedies work",
+                   lambda: len(self.file_rows("skipping")) == 2 and len(self.file_rows("writing")) == 3)
         self.assertEqual(self.file_rows("skipping")[-1:], self.postgres_rows("docs", "shop"))
         self.assertEqual(self.file_rows("writing")[1]["body"], "__debezium_unavailable_value")
         checked = self.check(writing)
@@ -363,15 +365,14 @@ class Copies(EditionTest):
         self.wait_for_status("docs-search", "FAILED", "the field body holds only the placeholder")
 
     def test_the_guides_router_copies_two_shards_into_one_table(self):
-        self.postgres.run("CREATE TABLE orders_1 (id int PRIMARY KEY, sum numeric(9,2)); CREATE TABLE orders_2 (LIKE orders_1 "
-                          "INCLUDING ALL); CREATE TABLE orders_old (LIKE orders_1 INCLUDING ALL); INSERT INTO orders_1 VALUES "
-                          "(1, 1.5), (2, 2); INSERT INTO orders_2 VALUES (1, 2.5), (2, 3); INSERT INTO orders_old VALUES (9, 9)",
-                          "shop")
+        for table, rows in (("1", "(1, 1.5), (2, 2)"), ("2", "(1, 2.5), (2, 3)"), ("old", "(9, 9)")):
+            self.postgres.run(f"CREATE TABLE orders_{table} (id int PRIMARY KEY, sum numeric(9,2));"
+                              f"INSERT INTO orders_{table} VALUES {rows}", "shop")
         topic = "shards.public.orders"
         self.tool("topic", "create", topic)
         registry = {f"{part}.converter.schema.registry.url": self.registry for part in ("key", "value")}
         router = guide_settings("cdc.md", "ByLogicalTableRouter")
-        # Avro's registry refuses a second table's schema unless it has the first one's name.
+        # The registry refuses a second table's Avro schema unless it has the first one's name.
         source = self.capturing_source("shards") | router | registry | {
             "table.include.list": "public.orders_.*", "key.converter": "AvroConverter", "value.converter": "AvroConverter",
             "column.propagate.source.type": ".*"}
@@ -380,8 +381,8 @@ class Copies(EditionTest):
         self.until("the rows arrive", lambda: self.ids("orders") == [1, 1, 2, 2])
         self.postgres.run("UPDATE orders_2 SET sum = 4 WHERE id = 1; DELETE FROM orders_1 WHERE id = 2", "shop")
         self.until("one shard's row is gone", lambda: self.ids("orders") == [1, 1, 2])
-        self.assertCountEqual([(row["__dbz__physicalTableIdentifier"], row["id"], row["sum"]) for row in self.postgres_rows("orders")],
-                              [(f"{topic}_1", 1, Decimal("1.5")), (f"{topic}_2", 1, 4), (f"{topic}_2", 2, 3)])
+        rows = [(row["__dbz__physicalTableIdentifier"], row["id"], row["sum"]) for row in self.postgres_rows("orders")]
+        self.assertCountEqual(rows, [(f"{topic}_1", 1, Decimal("1.5")), (f"{topic}_2", 1, 4), (f"{topic}_2", 2, 3)])
         self.assertIn(f"{topic}_old", self.tool("topic", "list").split())
         self.assertIn("column.propagate.source.type is ignored", self.worker.log_text())
 
