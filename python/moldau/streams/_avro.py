@@ -127,5 +127,5 @@ class Avro(Serde):
             own._codec = _native.id_prefix_codec(own._codec)
             self._codec = _native.codec_with_members(self._codec, members, kept)
 
-    def _lossless(self) -> Serde:
+    def _lossless(self, refuses_subclasses: bool) -> Serde:
         return self._for_state

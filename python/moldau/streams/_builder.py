@@ -39,7 +39,7 @@ class Builder:
         if edition is not None and not isinstance(edition, int):
             raise TypeError(f"an edition is a year, such as 2027, not {edition!r}")
         native = _native.topology(canonical_keys, edition or 0, watermarks, load_tables_first, require_grace)
-        self._graph = Graph(Formats(as_serde(key, TEXT), as_serde(value, JSON)), native)
+        self._graph = Graph(Formats(as_serde(key, TEXT), as_serde(value, JSON)), native, bool(edition))
         self._settings: dict[tuple[str, ...], tuple[Formats, OffsetReset, Function | None]] = {}
 
     @overload
@@ -142,7 +142,7 @@ class Builder:
     def add_store(self, store: Store | str, *, key: SerdeLike = None, value: SerdeLike = None) -> None:
         """Adds a key-value store for processors. With a `history` it is versioned."""
         formats = self._formats(key, value)
-        formats = Formats(formats.key, formats.value._lossless())
+        formats = Formats(formats.key, self._graph.lossless(formats.value))
         options = self._graph.store(store, formats)
         if not options.name or options.retention is not None:
             raise ValueError("a processor's store needs a name, and has no retention")

@@ -11,7 +11,7 @@ from ._fields import NativeStep, Operation
 from ._keys import KeySerde
 from ._options import Store, as_store
 from ._rows import ROW_KEYS
-from ._serdes import TEXT, Json, Serde, WindowedKeys
+from ._serdes import TEXT, Json, Serde, SerdeLike, WindowedKeys, aggregate_serde
 
 Function = Callable[..., Any]
 INNER, LEFT, OUTER = range(3)
@@ -46,9 +46,11 @@ def count_parameters(function: Function, least: int, most: int, *, is_awaited: b
 
 
 class Graph:
-    def __init__(self, defaults: Formats, native: _native.Topology) -> None:
+    def __init__(self, defaults: Formats, native: _native.Topology, refuses_subclasses: bool) -> None:
         self.native = native
         self.defaults = defaults
+        # Whether state refuses an enum's member or a NamedTuple that its serde doesn't name.
+        self.refuses_subclasses = refuses_subclasses
         self.inputs: dict[str, Formats] = {}
         self.patterns: dict[str, Formats] = {}
         self.outputs: dict[str, Formats] = {}
@@ -104,7 +106,14 @@ class Graph:
         """
         sources = (*self.inputs.values(), *self.patterns.values())
         is_plain_json = isinstance(serde, Json) and serde._of is None
-        return serde if not is_plain_json and any(serde is each.value for each in sources) else serde._lossless()
+        return serde if not is_plain_json and any(serde is each.value for each in sources) else self.lossless(serde)
+
+    def lossless(self, serde: Serde) -> Serde:
+        """For rows that only the program writes."""
+        return serde._lossless(self.refuses_subclasses)
+
+    def aggregate_serde(self, first: object, given: SerdeLike) -> Serde:
+        return aggregate_serde(first, given, self.defaults.value, self.refuses_subclasses)
 
     def formats_of_store(self, name: str) -> Formats:
         if name not in self.stores:

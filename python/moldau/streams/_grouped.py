@@ -12,8 +12,7 @@ from ._fields import AS_FLOATS, FINISH_MEAN, MERGE_MEANS, Operation, field_name,
 from ._graph import Formats, Function, Graph
 from ._options import Store, Windows
 from ._records import Windowed
-from ._serdes import (INT64, JSON, JSON_FLOATS, Json, Serde, SerdeLike, WindowedKeys, aggregate_serde, first_serde,
-                      reads_floats)
+from ._serdes import INT64, JSON, JSON_FLOATS, Json, Serde, SerdeLike, WindowedKeys, first_serde, reads_floats
 from ._support import Delete
 from ._table import Table
 from ._types import K, R, Untyped, V, W
@@ -130,7 +129,7 @@ class GroupedStream(Generic[K, V]):
         return sums.map_values(FINISH_MEAN, value=JSON_FLOATS)
 
     def reduce(self, join: Callable[[V, V], V | Delete], store: Store | str = "") -> Table[K, V]:
-        """Makes one value of all: `join(so_far, value)` returns the next."""
+        """Makes one value of all: `join(so_far, value)` returns the next. With watermarks, they come in time order."""
         function = self._graph.function(join, 2, nulls=self._nulls, may_take_key=False)
         serde = self._graph.state_serde(self._formats.value)
         how = _native.aggregating(serde._codec, serde._codec, None, True, function, None, function)
@@ -156,7 +155,7 @@ class GroupedStream(Generic[K, V]):
         `add(aggregate, value)` or `add(aggregate, key, value)` returns the new aggregate, or DELETE. It may change the
         aggregate in place, but must return it too. Sessions also need `merge(aggregate, other)`.
         """
-        serde = aggregate_serde(first, value, self._graph.defaults.value)
+        serde = self._graph.aggregate_serde(first, value)
         how = _aggregating(serde, first, self._graph.function(add, 2, nulls=self._nulls), None,
                            self._windowing.merger(self._graph, merge))
         return self._table("KSTREAM-AGGREGATE", how, serde, store)
@@ -230,7 +229,7 @@ class CogroupedStream(Generic[K]):
                   value: SerdeLike = None) -> Table:
         """A table of the aggregates, as from `GroupedStream.aggregate`."""
         formats = Formats(self._windowing.result_key(self._graph, self._key),
-                          aggregate_serde(first, value, self._graph.defaults.value))
+                          self._graph.aggregate_serde(first, value))
         how = _aggregating(formats.value, first, None, None, self._windowing.merger(self._graph, merge))
         rows = _native.cogroup(self._inputs, how, self._windowing.native(formats.key), self._graph.store(store, formats))
         return Table(self._graph, rows, formats)
@@ -280,7 +279,7 @@ class GroupedTable(Generic[K, V]):
     def aggregate(self, first: object, add: Function, subtract: Function, store: Store | str = "", *,
                   value: SerdeLike = None) -> Table:
         """As `GroupedStream.aggregate`, and `subtract` takes an old row back."""
-        serde = aggregate_serde(first, value, self._graph.defaults.value)
+        serde = self._graph.aggregate_serde(first, value)
         how = _aggregating(serde, first, self._graph.function(add, 2), self._graph.function(subtract, 2), None)
         return self._table("KTABLE-AGGREGATE", how, serde, store)
 

@@ -16,8 +16,7 @@ from ._options import JoinWindows, Store, as_store, to_ms
 from ._processors import Processor, processor_starter
 from ._records import Headers, Record, RecordDetails
 from ._rows import ROW_KEYS
-from ._serdes import (BYTES, INT64, TEXT, Json, JsonTuples, SerdeLike, aggregate_serde, as_serde, first_serde, reads_floats,
-                      result_serde)
+from ._serdes import BYTES, INT64, TEXT, Json, JsonTuples, SerdeLike, as_serde, first_serde, reads_floats, result_serde
 from ._stateful import StatefulMapper
 from ._support import Delete
 from ._table import GlobalTable, Table
@@ -121,7 +120,7 @@ class Stream(Generic[K, V]):
         `change(state, value)` or `change(state, key, value)` returns a tuple of the new state and the result. The state
         DELETE or None removes the key from the store. `state=` is the store's serde, as `value=` is for `aggregate`.
         """
-        serde = aggregate_serde(first, state, self._graph.defaults.value)
+        serde = self._graph.aggregate_serde(first, state)
         options = as_store(store)
         self._add_store(options, Formats(self._formats.key, serde), has_any_keys=False)
         start = first_serde(first, serde)
@@ -235,7 +234,7 @@ class Stream(Generic[K, V]):
 
     def to_table(self, store: Store | str = "") -> Table[K, V]:
         """A table of each key's last value."""
-        values = self._formats.value._lossless() if self._is_computed else self._graph.state_serde(self._formats.value)
+        values = (self._graph.lossless if self._is_computed else self._graph.state_serde)(self._formats.value)
         rows = self._next(self._at, Formats(self._formats.key, values))
         return Table(self._graph, _native.to_table(rows._at, self._graph.store(store, rows._formats)), rows._formats)
 

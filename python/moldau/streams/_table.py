@@ -117,7 +117,7 @@ class Table(Generic[K, V]):
         return self._join(OUTER, other, make, store, None, value)
 
     def _result_formats(self, function: Function, value: SerdeLike) -> Formats:
-        return Formats(self._formats.key, result_serde(function, value, self._graph.defaults.value)._lossless())
+        return Formats(self._formats.key, self._graph.lossless(result_serde(function, value, self._graph.defaults.value)))
 
     def _join(self, kind: int, other: Table, make: Function, store: Store | str, on: Function | None,
               value: SerdeLike) -> Table:

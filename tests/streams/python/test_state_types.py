@@ -13,6 +13,14 @@ class Status(enum.StrEnum):
     OPEN = "open"
 
 
+class Level(enum.IntEnum):
+    HIGH = 3
+
+
+class Colour(str, enum.Enum):  # noqa: UP042 (its str() is its name, not its value)
+    RED = "red"
+
+
 class Point(NamedTuple):
     x: int
 
@@ -25,7 +33,7 @@ def with_types(value):
     return Decimal if isinstance(value, Decimal) else type(value), value
 
 
-def store_and_read(value, first=0, serde=None):
+def store_and_read(value, first=0, serde=None, edition=2027):
     """Returns the state that `map_with_state` and `aggregate` get after a restart, and the aggregate's first result."""
     seen = []
 
@@ -33,7 +41,7 @@ def store_and_read(value, first=0, serde=None):
         seen.append(state)
         return value
 
-    flow = ms.Builder(edition=2027, watermarks=False)
+    flow = ms.Builder(edition=edition, watermarks=False)
     records = flow.stream("in")
     records.map_with_state(first, lambda state, record: (keep(state, record), 0), "a", state=serde)
     totals = records.group_by_key().aggregate(first, keep, "b", value=serde)
@@ -69,6 +77,17 @@ class StateTypes(unittest.TestCase):
                 store_and_read(value)
         self.assertIs(store_and_read(Status.OPEN, Status.OPEN)[0][0], Status.OPEN)
         self.assertEqual(store_and_read([Point(1)], serde=ms.Json(allow_loss=True))[0], [[[1]]] * 2)
+
+    def test_without_the_edition_subclasses_lose_their_type_with_one_warning(self):
+        for value, plain in [(Colour.RED, "red"), ({"level": Level.HIGH}, {"level": 3}), ([Point(1)], [(1,)])]:
+            with self.subTest(value), self.assertLogs("moldau.streams", "WARNING") as logs:
+                states, written = store_and_read(value, edition=None)
+                self.assertEqual([with_types(each) for each in states], [with_types(plain)] * 2)
+                self.assertEqual(written, ms.JSON.encode(plain))
+                self.assertEqual(len([line for line in logs.output if "back as a plain" in line]), 1)
+
+    def test_without_the_edition_a_state_may_leave_the_enum_of_its_first_value(self):
+        self.assertEqual(store_and_read("lost", Status.OPEN, edition=None)[0], ["lost"] * 2)
 
 
 class Edition(unittest.TestCase):
