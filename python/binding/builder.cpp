@@ -6,6 +6,7 @@
 #include "moldau/streams/builder.hpp"
 #include "moldau/streams/table_joins.hpp"
 #include "streams/rows/row_sources.hpp"
+#include "streams/topology/time_order.hpp"
 #include "streams/topology/topology_parts.hpp"
 
 namespace moldau::python {
@@ -110,7 +111,8 @@ class python_hooks final : public streams::interpreter_hooks {
 };
 
 python_topology make_topology(bool has_canonical_keys, std::int64_t edition, std::optional<bool> watermarks,
-                              std::optional<bool> load_tables_first, std::optional<bool> require_grace) {
+                              std::optional<bool> load_tables_first, std::optional<bool> require_grace,
+                              std::optional<bool> require_repartition, std::optional<bool> refuse_future_times) {
   python_topology out{std::make_shared<streams::topology>(), std::make_shared<std::atomic<bool>>(false)};
   const auto hooks = std::make_shared<python_hooks>();
   if (!has_canonical_keys) hooks->fix_key_form(false);
@@ -118,7 +120,9 @@ python_topology make_topology(bool has_canonical_keys, std::int64_t edition, std
   streams::choose_defaults(*out.graph, {.edition = static_cast<int>(std::clamp<std::int64_t>(edition, -1, INT32_MAX)),
                                         .watermarks = watermarks,
                                         .load_tables_first = load_tables_first,
-                                        .require_grace = require_grace});
+                                        .require_grace = require_grace,
+                                        .require_repartition = require_repartition,
+                                        .refuse_future_times = refuse_future_times});
   return out;
 }
 
@@ -151,6 +155,10 @@ void name_aggregate(const streams::table_position& of, std::int64_t aggregate, c
     contents.field = field;
     contents.former_field = former_field;
   }
+  // Only the intermediate results of a built-in aggregate depend on order.
+  const auto node = of.at.in->parts().nodes.find(of.at.node);
+  if (node == of.at.in->parts().nodes.end() || !node->second.windows) return;
+  if (node->second.windows->emits_on_close) streams::set_aggregate_order(*of.at.in, of.at.node, false);
 }
 
 void copy_arguments(const python_topology& in) {

@@ -422,7 +422,8 @@ std::string codec::encode_object(const object& value) const {
     if (fits) return;
     refuse_value(fmt::format(
         "{0} writes {1}, not {2}: convert it to {1}, or pass another serde, such as JSON, as key= or value= "
-        "to the step that returns it. A join's on= uses the key= of its table",
+        "to the step that returns it. In a join, the other side must read its topic with that key= too, as in "
+        "table(topic, key=ms.JSON)",
         serde_name, type, value.type_name()));
   };
   if (is_json()) {

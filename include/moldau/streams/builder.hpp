@@ -42,6 +42,11 @@ struct builder_options {
   std::optional<bool> load_tables_first = {};
   /// The application refuses to start unless `grace` was called for all windows, also for those of joins.
   std::optional<bool> require_grace = {};
+  /// The application stops, instead of warning, if a key's records may miss its rows: in a processor's store after a
+  /// change of the key, and in a join of topics with different partitioners.
+  std::optional<bool> require_repartition = {};
+  /// It is a read error if `timestamp_of` returns a time more than an hour ahead of the machine's clock.
+  std::optional<bool> refuse_future_times = {};
 };
 
 /// For the constructor of `builder`. An unknown edition is a mistake of the topology.

@@ -11,6 +11,7 @@
 #include "streams/operators/skipped_rows.hpp"
 #include "streams/operators/table_state.hpp"
 #include "streams/runtime/task/failures.hpp"
+#include "streams/topology/time_order.hpp"
 #include "streams/topology/topology_parts.hpp"
 
 namespace moldau::streams {
@@ -257,7 +258,9 @@ table_position aggregate_stream(const flow_position& from, std::string_view kind
                                 const store_options& options) {
   const std::string store = name_store(*from.in, kind, options);
   const std::string node = name_step(*from.in, fmt::format("{}-", kind), options.step);
-  return add_aggregator<stream_aggregator>(gather_keys(from, store), node, store, how, options);
+  table_position out = add_aggregator<stream_aggregator>(gather_keys(from, store), node, store, how, options);
+  set_aggregate_order(*from.in, node, may_depend_on_order(how));
+  return out;
 }
 
 table_position cogroup_streams(const std::vector<cogroup_input>& inputs, const aggregation& how,
@@ -273,7 +276,9 @@ table_position cogroup_streams(const std::vector<cogroup_input>& inputs, const a
     own.add = inputs[input].add;
     return [own = std::move(own), state] { return std::make_unique<stream_aggregator>(own, *state); };
   });
-  return aggregated_table({.in = in, .node = merge, .key = how.key, .value = how.value}, state);
+  table_position out = aggregated_table({.in = in, .node = merge, .key = how.key, .value = how.value}, state);
+  set_aggregate_order(*in, merge, true);
+  return out;
 }
 
 table_position aggregate_table(const flow_position& from, std::string_view kind, aggregation how,

@@ -11,6 +11,7 @@
 #include "streams/operators/operator_time.hpp"
 #include "streams/operators/skipped_rows.hpp"
 #include "streams/state/versioned_store.hpp"
+#include "streams/topology/edition.hpp"
 #include "streams/topology/serde_topics.hpp"
 #include "streams/topology/time_order.hpp"
 #include "streams/topology/topology_parts.hpp"
@@ -26,13 +27,21 @@ bool is_numbered(std::string_view name) {
 }
 
 /// Kafka Streams doesn't repartition before a processor either, and some processors keep rows by another key.
-void warn_of_changed_key(topology_parts& parts, const std::string& node, const std::vector<std::string>& stores) {
+void report_changed_key(topology& in, const std::string& node, const std::vector<std::string>& stores) {
+  topology_parts& parts = in.parts();
   for (const std::string& store : stores) {
     if (std::ranges::count(parts.globals, store, &global_store_spec::store) > 0) continue;
-    parts.warnings.push_back(
-        fmt::format("{} uses store {} after a step that may have changed the key, so one key's records may reach "
-                    "different tasks, each with its own rows: call repartition() before it",
-                    node, store));
+    std::string problem = fmt::format(
+        "{} uses store {} after a step that may have changed the key, so one key's records may reach "
+        "different tasks, each with its own rows: call repartition() before it",
+        node, store);
+    if (!parts.requires_repartition) {
+      parts.warnings.push_back(std::move(problem));
+      continue;
+    }
+    return in.add_mistake(
+        fmt::format("{}. If the key stays, or each task is to have rows of its own, give the builder {}", problem,
+                    spell_disabled(parts, "require_repartition")));
   }
 }
 
@@ -85,7 +94,7 @@ flow_position add_step(const flow_position& from, std::string_view prefix, std::
   }
   const bool is_user_processor = prefix.starts_with("KSTREAM-PROCESS");
   topology_parts& parts = from.in->parts();
-  if (from.key_changed && is_user_processor) warn_of_changed_key(parts, next.node, stores);
+  if (from.key_changed && is_user_processor) report_changed_key(*from.in, next.node, stores);
   from.in->add_processor(next.node, std::move(make), {from.node}, std::move(stores));
   if (const auto added = parts.nodes.find(next.node); added != parts.nodes.end()) {
     added->second.is_user_processor = is_user_processor;

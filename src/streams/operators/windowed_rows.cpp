@@ -12,6 +12,7 @@
 #include "streams/state/saturated.hpp"
 #include "streams/topology/edition.hpp"
 #include "streams/topology/time_flow.hpp"
+#include "streams/topology/time_order.hpp"
 
 namespace moldau::streams {
 namespace {
@@ -76,6 +77,7 @@ table_position windowed_table_at(const std::shared_ptr<topology>& in, const std:
     }
   }
   in->parts().contents[state->store] = {.keys = what.how.key, .values = what.how.value, .is_state = true};
+  set_aggregate_order(*in, node, may_depend_on_order(what.how));
   return {.at = {.in = in, .node = node, .key = what.result_key, .value = what.how.value},
           .rows = make_windowed_rows(in->parts(), origin, what.how.value, {state, &state->sends_old_values})};
 }

@@ -56,6 +56,17 @@ std::unexpected<error> unknown_assignment() {
   return fail(query_errc::try_again, "the group's assignment isn't known yet: try again");
 }
 
+/// The partitioner that fits all samples of the users' topics of the store's tasks, if Java's doesn't.
+std::optional<client::partitioner> find_other_partitioner(const application_plan& plan, const store_route& route,
+                                                          const key_placements& samples) {
+  key_placement all;
+  for (const auto& [topic, input] : plan.inputs) {
+    if (std::cmp_equal(input.subtopology, route.subtopology)) all.bits |= samples.of(topic).bits;
+  }
+  if (!all.rules_out(client::partitioner::java) || all.has(key_placement::other_bytes)) return std::nullopt;
+  return all.fitting_partitioner();
+}
+
 }  // namespace
 
 query_router::query_router(std::shared_ptr<const topology> flow, std::shared_ptr<query_thread> thread, bool is_real)
@@ -119,7 +130,13 @@ result<partition_id> query_router::partition_of(std::string_view store, bytes_vi
     const std::lock_guard held(mutex_);
     MOLDAU_TRY_ASSIGN(const store_route* found, find_route(store));
     route = *found;
-    if (!choose && !route.is_global) misplaced_topic = parts_->held->take_misplaced_topic(route.subtopology);
+    if (!choose && !route.is_global) {
+      if (const auto sampled = find_other_partitioner(parts_->plan, route, parts_->held->placements())) {
+        route.partitioner = *sampled;
+      } else {
+        misplaced_topic = parts_->held->take_misplaced_topic(route.subtopology);
+      }
+    }
     if (!misplaced_topic.empty()) log = parts_->options.client.log;
   }
   if (!misplaced_topic.empty()) {

@@ -22,12 +22,20 @@ struct edition_defaults {
   /// Without a value, only tables of rows are loaded first.
   std::optional<bool> load_tables_first = {};
   bool require_grace = false;
+  bool require_repartition = false;
+  bool refuse_future_times = false;
 };
 
 /// A released edition never changes. The first row is for programs without one.
 constexpr std::array<edition_defaults, 2> editions{{
     {},
-    {.year = 2027, .exactly_once = true, .watermarks = true, .load_tables_first = true, .require_grace = true},
+    {.year = 2027,
+     .exactly_once = true,
+     .watermarks = true,
+     .load_tables_first = true,
+     .require_grace = true,
+     .require_repartition = true,
+     .refuse_future_times = true},
 }};
 
 /// The topics of others whose records reach the node, also through internal topics.
@@ -72,7 +80,13 @@ void choose_defaults(topology& in, const builder_options& options) {
   parts.is_exactly_once_by_default = edition->exactly_once;
   parts.loads_tables_first = options.load_tables_first ? options.load_tables_first : edition->load_tables_first;
   parts.requires_grace = options.require_grace.value_or(edition->require_grace);
+  parts.requires_repartition = options.require_repartition.value_or(edition->require_repartition);
+  parts.refuses_future_times = options.refuse_future_times.value_or(edition->refuse_future_times);
   if (options.watermarks.value_or(edition->watermarks)) in.use_watermarks(default_idle_time);
+}
+
+std::string spell_disabled(const topology_parts& parts, std::string_view setting) {
+  return parts.interpreter ? fmt::format("{}=False", setting) : fmt::format(".{} = false", setting);
 }
 
 std::int64_t settle_grace(topology& in, std::int64_t grace_ms) {

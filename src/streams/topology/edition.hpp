@@ -2,11 +2,15 @@
 
 #include <cstdint>
 #include <string>
+#include <string_view>
 
 #include "moldau/streams/topology.hpp"
 
 /// Applies the settings that an edition turns on. `choose_defaults` has the editions themselves.
 namespace moldau::streams {
+
+/// For a message: the builder's argument that turns this setting off, in the program's language.
+[[nodiscard]] std::string spell_disabled(const topology_parts& parts, std::string_view setting);
 
 /// The grace period of a window, in ms. `unstated_grace` is 0, or a mistake if the program requires one.
 [[nodiscard]] std::int64_t settle_grace(topology& in, std::int64_t grace_ms);

@@ -71,6 +71,7 @@ class order_planner {
     for (const source_names& sources : ordered_tables_) order_sources(sources);
     for (const std::string& name : parts_.order) {
       if (parts_.at(name).depends_on_order) plan_step(parts_.at(name));
+      if (parts_.at(name).aggregates_in_order) plan_aggregate(parts_.at(name));
     }
   }
 
@@ -178,6 +179,15 @@ class order_planner {
     for (auto& [source, plan] : plans_before) parts_.at(source).order = std::move(plan);
     step.order.waiting_store = step.name + "-waiting-records";
     step.order.is_in_order = true;
+  }
+
+  void plan_aggregate(const node_spec& aggregate) {
+    std::set<const node_spec*> upstream = upstream_of(parts_, aggregate);
+    upstream.erase(&aggregate);
+    // Behind final results the watermark lags by a window, and so would the aggregate's updates. Its own final results
+    // wait for that watermark anyway.
+    if (std::ranges::any_of(upstream, delays_results) && !delays_results(&aggregate)) return;
+    order_sources(sources_among(ancestors_of(parts_, aggregate)));
   }
 
   /// The node that forwards the updates of this store.
@@ -299,6 +309,12 @@ void add_ordered_step(const flow_position& from, const std::string& node) {
   added->second.input_key = from.key;
   added->second.input_value = from.value;
   plan_time_order(*from.in);
+}
+
+void set_aggregate_order(topology& in, const std::string& node, bool depends_on_order) {
+  const auto added = in.parts().nodes.find(node);
+  if (added == in.parts().nodes.end()) return;
+  if (std::exchange(added->second.aggregates_in_order, depends_on_order) != depends_on_order) plan_time_order(in);
 }
 
 }  // namespace moldau::streams

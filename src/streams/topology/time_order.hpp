@@ -20,4 +20,11 @@ void plan_time_order(topology& of);
 /// Marks the node that has been added behind `from` as a step that depends on order, and plans again.
 void add_ordered_step(const flow_position& from, const std::string& node);
 
+/// Says whether the results of a stream's aggregate, which `node` forwards, depend on order, and plans again.
+void set_aggregate_order(topology& in, const std::string& node, bool depends_on_order);
+/// False for a count, which alone can take a record back, and gives the same numbers in any order.
+[[nodiscard]] inline bool may_depend_on_order(const aggregation& how) {
+  return !how.subtract;
+}
+
 }  // namespace moldau::streams

@@ -101,6 +101,8 @@ struct node_spec {
   bool depends_on_order = false;
   serde_ptr input_key = {};
   serde_ptr input_value = {};
+  /// Of the last node of a stream's aggregate: its results may depend on the order of the records.
+  bool aggregates_in_order = false;
   node_order order = {};
   /// A table's `filter` or `map_values`, which forwards each update at once.
   bool changes_rows = false;
@@ -190,6 +192,8 @@ struct topology_parts {
   /// From `builder_options` and their edition.
   bool is_exactly_once_by_default = false;
   bool requires_grace = false;
+  bool requires_repartition = false;
+  bool refuses_future_times = false;
   std::optional<bool> loads_tables_first;
   std::vector<std::string> mistakes;
   /// Likely mistakes, which the application and the driver log at their start.

@@ -105,6 +105,19 @@ class Edition(unittest.TestCase):
         start(ms.tumbling(minute, grace=timedelta(0)), edition=2027)
         start(ms.unlimited(), edition=2027)
 
+    def test_aggregates_sort_their_records_unless_no_result_depends_on_order(self):
+        def sorts(aggregate):
+            flow = ms.Builder(edition=2027)
+            aggregate(flow.stream("in").group_by(ms.field("user")))
+            return "waiting-records" in flow.mermaid()
+
+        minutes = ms.tumbling(timedelta(minutes=1), grace=timedelta(0))
+        self.assertTrue(sorts(lambda grouped: grouped.reduce(lambda _, last: last)))
+        self.assertTrue(sorts(lambda grouped: grouped.sum("n")))
+        self.assertTrue(sorts(lambda grouped: grouped.windowed(minutes).emit_on_close().reduce(lambda _, last: last)))
+        self.assertFalse(sorts(lambda grouped: grouped.windowed(minutes).emit_on_close().sum("n")))
+        self.assertFalse(sorts(lambda grouped: grouped.count()))
+
     def test_a_tables_own_setting_wins(self):
         def describe(load_first, **options):
             flow = ms.Builder(watermarks=False, **options)

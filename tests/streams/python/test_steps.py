@@ -213,16 +213,24 @@ class Functions(unittest.TestCase):
         self.assertEqual(run(value=Total), {"all": Total(5)})
 
     def test_a_join_on_a_number_gets_advice_that_works(self):
-        def run(**serde):
+        def take_name(_, name):
+            return name
+
+        def run(is_global, **serde):
             flow = ms.Builder()
-            flow.stream("in").join(flow.global_table("names", **serde), lambda _, name: name, on=ms.field("id")).to("out")
+            if is_global:
+                flow.stream("in").join(flow.global_table("names", **serde), take_name, on=ms.field("id")).to("out")
+            else:
+                flow.stream("in").select_key(ms.field("id"), key=ms.JSON).join(
+                    flow.table("names", **serde), take_name).to("out")
             driver = ms.TopologyDriver(flow)
             driver.send_bytes("names", b"7", b'"tea"')
             driver.send("in", "k", {"id": 7})
             return values(driver.take("out"))
 
-        self.assertRaisesRegex(ms.StreamsError, "key= of its table", run)
-        self.assertEqual(run(key=ms.JSON), ["tea"])
+        for is_global in (False, True):
+            self.assertRaisesRegex(ms.StreamsError, r"as in table\(topic, key=ms.JSON\)", run, is_global)
+            self.assertEqual(run(is_global, key=ms.JSON), ["tea"])
 
     def test_binary_input_gets_advice_on_its_serde(self):
         self.assertRaisesRegex(ms.StreamsError, "Avro, or INT64", ms.JSON.decode, ms.INT64.encode(1))

@@ -8,6 +8,7 @@
 #include <string>
 #include <utility>
 
+#include "moldau/streams/record_processor.hpp"
 #include "streams/topology/topology_parts.hpp"
 #include "tests/streams/sim/streams_world.hpp"
 
@@ -66,6 +67,23 @@ TEST(StreamsEdition, EveryWindowMustStateItsGrace) {
     flow.stream<text, text>("a").join(flow.stream<text, text>("b"), take_right, windows).to("out");
     EXPECT_EQ(mistakes_of(flow).empty(), is_stated);
   }
+}
+
+TEST(StreamsEdition, AProcessorsStoreNeedsARepartitionAfterAChangeOfTheKey) {
+  class idle_processor final : public record_processor<text, text> {
+    void on_record(const record<text, text>&) override {}
+  };
+  const auto mistakes = [](const builder_options& options, bool repartitions) {
+    builder flow(options);
+    flow.add_store(make_key_value_store("s"));
+    const auto by_value = flow.stream<text, text>("in").select_key([](const text& value) { return value; });
+    (repartitions ? by_value.repartition() : by_value).process<idle_processor>({"s"}).to("out");
+    return mistakes_of(flow);
+  };
+  EXPECT_THAT(mistakes({.edition = 2027}, false), HasSubstr("call repartition() before it"));
+  EXPECT_EQ(mistakes({.edition = 2027}, true), "");
+  EXPECT_EQ(mistakes({.edition = 2027, .require_repartition = false}, false), "");
+  EXPECT_EQ(mistakes({}, false), "");
 }
 
 TEST(StreamsEdition, LoadsOnlyTablesFirstThatAStreamCanWaitFor) {
@@ -127,6 +145,47 @@ TEST_F(RunningEdition, KeepsTheStateAndCommitsInTransactions) {
   ASSERT_TRUE(counts("2"));
   EXPECT_TRUE(has_transactions());
   EXPECT_FALSE(a_.has_warned("reset"));
+}
+
+std::int64_t time_in_value(const record_view& record, std::int64_t) {
+  return std::stoll(text(as_text(record.value.value())));
+}
+
+builder views_by_own_time(const builder_options& options) {
+  builder flow(options);
+  flow.stream<text, text>("views", {.timestamp_of = time_in_value})
+      .group_by([](const text&) { return text("CZ"); })
+      .windowed(tumbling(1h).grace(0s))
+      .count({.name = "s"})
+      .to_stream()
+      .map([](const windowed<text>& key, std::int64_t views) { return std::pair(key.key, std::to_string(views)); })
+      .to("out");
+  return flow;
+}
+
+TEST_F(RunningEdition, ATimeFromTheFutureIsAReadErrorThatCanBeSkipped) {
+  const text now = std::to_string(hour_ms_);
+  cluster_.write("views", {{"a", now}, {"a", std::to_string(hour_ms_ + 7'800'000)}, {"a", now}});
+  a_.start(views_by_own_time({.edition = 2027}), cluster_.options());
+  ASSERT_TRUE(cluster_.await([&] { return a_.has_ended(); }));
+  EXPECT_THAT(a_.failure(), HasSubstr("minutes ahead of this machine's clock"));
+
+  application_options skipping = cluster_.options();
+  skipping.on_read_error = on_error::skip;
+  cluster_.add_instance().start(views_by_own_time({.edition = 2027}), skipping);
+  EXPECT_TRUE(counts("2"));
+}
+
+TEST_F(RunningEdition, AResultThatTheBrokersRefuseStopsAtOnceWithItsOwnReason) {
+  for (int i = 0; i < 300; ++i) cluster_.send("views", {"a", std::to_string(hour_ms_ + (i == 50 ? 7'800'000 : 0))});
+  cluster_.flush();
+  builder flow({.edition = 2027, .refuse_future_times = false});
+  flow.stream<text, text>("views", {.timestamp_of = time_in_value}).to("out");
+  // Small batches follow the refused one at once.
+  a_.start(flow, cluster_.options({{"producer.batch.size", "200"}}));
+  ASSERT_TRUE(cluster_.await([&] { return a_.has_ended(); }));
+  EXPECT_THAT(a_.failure(), HasSubstr("raise the topic's message.timestamp.after.max.ms"));
+  EXPECT_FALSE(a_.has_warned("resume at their last commit"));
 }
 
 TEST_F(RunningEdition, TheProgramsGuaranteeWins) {

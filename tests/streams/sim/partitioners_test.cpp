@@ -1,3 +1,4 @@
+#include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include <chrono>
@@ -37,14 +38,18 @@ class Partitioners : public ::testing::Test {
     cluster_.live(std::chrono::milliseconds(10));
   }
 
-  /// Runs a new instance until it has read the users, and closes it.
-  simulated_instance& run(bool is_rekeyed, const client::properties& properties = {}) {
-    builder flow;
+  static builder join_orders(bool is_rekeyed, const builder_options& options = {}) {
+    builder flow(options);
     const auto orders = flow.stream<text, text>("orders");
     const auto keyed = is_rekeyed ? orders.select_key([](const text& user) { return user; }) : orders;
     keyed.join(flow.table<text, text>("users", {.name = "users"}), concatenate).to("out");
+    return flow;
+  }
+
+  /// Runs a new instance until it has read the users, and closes it.
+  simulated_instance& run(bool is_rekeyed, const client::properties& properties = {}) {
     simulated_instance& instance = cluster_.add_instance();
-    instance.start(flow, cluster_.options(properties));
+    instance.start(join_orders(is_rekeyed), cluster_.options(properties));
     EXPECT_TRUE(cluster_.await([&] {
       return instance.is(application_state::running) && cluster_.is_committed("users") &&
              cluster_.is_committed("orders");
@@ -93,6 +98,24 @@ TEST_F(Partitioners, EveryStartWarnsOfRekeyedRecordsUntilThePropertyIsSet) {
   write("orders", partitioner::java);
   EXPECT_FALSE(run(true, {{"partitioner", "consistent_random"}}).has_warned("miss rows"));
   EXPECT_EQ(cluster_.read("out").size(), found_by_chance + users);
+}
+
+TEST_F(Partitioners, WithTheEditionAJoinThatMissesRowsStops) {
+  write("users", partitioner::consistent_random);
+  write("orders", partitioner::java);
+  for (const bool is_rekeyed : {false, true}) {
+    simulated_instance& instance = cluster_.add_instance();
+    application_options options = cluster_.options();
+    options.application_id = is_rekeyed ? "rekeyed" : "plain";
+    instance.start(join_orders(is_rekeyed, {.edition = 2027}), options);
+    ASSERT_TRUE(cluster_.await([&] { return instance.has_ended(); })) << is_rekeyed;
+    EXPECT_THAT(instance.failure(), ::testing::ContainsRegex("miss rows.*moldau streams reset"));
+  }
+  EXPECT_THAT(cluster_.read("out"), ::testing::IsEmpty());
+
+  simulated_instance& instance = cluster_.add_instance();
+  instance.start(join_orders(true, {.edition = 2027}), cluster_.options({{"partitioner", "consistent_random"}}));
+  EXPECT_TRUE(cluster_.await([&] { return cluster_.read("out").size() == users; }));
 }
 
 }  // namespace partitioners

@@ -183,7 +183,7 @@ TEST_F(QueryRules, KeysAreFoundWithThePartitionerThatPlacedThem) {
   EXPECT_GT(misplaced, 0);
 }
 
-TEST_F(QueryRules, JoinsAndLookupsWarnOfATopicWithAnotherPartitioner) {
+TEST_F(QueryRules, LookupsFollowAKnownPartitionerAndWarnOfAnUnknownOne) {
   for (const char* topic : {"in", "orders", "out"}) cluster_.create(topic, 4);
   const auto crc = [](const text& key, std::int32_t partitions) {
     return client::partition_of_key(client::partitioner::consistent, as_bytes(key), partitions).value();
@@ -203,6 +203,11 @@ TEST_F(QueryRules, JoinsAndLookupsWarnOfATopicWithAnotherPartitioner) {
   // The next instance reads no record of the table's topic.
   ASSERT_EQ(cluster_.close(a_), "");
   start(b_, flow);
+  for (const text key : {"a", "b", "c", "d", "e", "f"}) EXPECT_EQ(find(reader_on(b_), key), "row") << key;
+  EXPECT_FALSE(b_.has_warned("lookups in store s"));
+
+  cluster_.send("in", {"g", "row"}, partition_id((crc("g", 4).value() + 1) % 4));
+  write_and_commit({});
   find(reader_on(b_), "a");
   EXPECT_TRUE(b_.has_warned("lookups in store s miss rows, because in isn't partitioned by murmur2"));
 }

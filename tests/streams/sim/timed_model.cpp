@@ -5,19 +5,22 @@
 #include <cstdlib>
 #include <map>
 #include <random>
+#include <set>
 #include <sstream>
 #include <string_view>
+#include <utility>
 
 #include "tests/streams/sim/batch_model.hpp"
 
 namespace moldau::timed_model {
 namespace {
 
-constexpr auto kind_names =
-    std::to_array<std::string_view>({"read", "filter", "rekey", "merge", "batch", "final_windows", "final_sessions",
-                                     "join", "left_join", "look_up", "measure_gaps", "deduplicate", "report_silence"});
-constexpr auto table_names =
-    std::to_array<std::string_view>({"versioned", "rekeyed", "summed", "direct", "loaded_first", "global"});
+constexpr auto kind_names = std::to_array<std::string_view>(
+    {"read",          "filter",        "rekey",        "merge",        "batch",       "final_windows", "final_sessions",
+     "final_hopping", "final_sliding", "flat_map",     "join",         "left_join",   "outer_join",    "look_up",
+     "fold",          "final_fold",    "cogroup_fold", "measure_gaps", "deduplicate", "report_silence"});
+constexpr auto table_names = std::to_array<std::string_view>(
+    {"versioned", "rekeyed", "summed", "direct", "loaded_first", "global", "with_grace", "joined"});
 
 /// A result has the time of its window's last record.
 events sum_windows(step_kind kind, const events& in) {
@@ -37,14 +40,63 @@ events sum_windows(step_kind kind, const events& in) {
   return out;
 }
 
+/// A sliding window ends at each record, and begins just behind each.
+events sum_overlapping_windows(step_kind kind, const events& in) {
+  const bool slides = kind == step_kind::final_sliding;
+  std::set<std::pair<std::string, std::int64_t>> starts;
+  for (const event& each : in) {
+    const std::int64_t last_start_ms = each.time_ms / advance_ms * advance_ms;
+    starts.emplace(each.key, slides ? each.time_ms - advance_ms : last_start_ms - advance_ms);
+    starts.emplace(each.key, slides ? each.time_ms + 1 : last_start_ms);
+  }
+  events out;
+  for (const auto& [key, start_ms] : starts) {
+    const std::int64_t end_ms = start_ms + (slides ? advance_ms + 1 : window_ms);
+    event sum{.time_ms = -1, .key = key};
+    for (auto at = std::ranges::lower_bound(in, start_ms, {}, &event::time_ms); at != in.end() && at->time_ms < end_ms;
+         ++at) {
+      if (at->key == key) sum = {at->time_ms, key, sum.value + at->value};
+    }
+    if (sum.time_ms >= 0) out.push_back(sum);
+  }
+  return out;
+}
+
+events fold_times(const step& by, const std::vector<events>& streams) {
+  events in = streams[by.left];
+  if (by.kind == step_kind::cogroup_fold) in.insert(in.end(), streams[by.right].begin(), streams[by.right].end());
+  std::ranges::sort(in);
+  const bool is_final = by.kind == step_kind::final_fold;
+  std::map<std::pair<std::string, std::int64_t>, event> rows;
+  events out;
+  for (const event& each : in) {
+    const std::string key = batch_model::key_for(each.value, by.salt);
+    event& row = rows[{key, is_final ? each.time_ms / window_ms : 0}];
+    row = {each.time_ms, key, folded(row.value, each.time_ms)};
+    if (!is_final) out.push_back(row);
+  }
+  if (is_final) {
+    for (const auto& [window, row] : rows) out.push_back(row);
+  }
+  return out;
+}
+
 void add_joined(step_kind kind, const event& left, const events& right, events& to) {
   const std::size_t before = to.size();
   for (const event& other : right) {
     if (std::abs(other.time_ms - left.time_ms) > gap_ms || other.key != left.key) continue;
     to.push_back({std::max(left.time_ms, other.time_ms), left.key, batch_model::joined(&left.value, &other.value)});
   }
-  if (kind == step_kind::left_join && to.size() == before)
+  if (kind != step_kind::join && to.size() == before)
     to.push_back({left.time_ms, left.key, batch_model::joined(&left.value, nullptr)});
+}
+
+void add_unmatched_right(const events& left, const events& right, events& to) {
+  for (const event& each : right) {
+    events pairs;
+    add_joined(step_kind::join, each, left, pairs);
+    if (pairs.empty()) to.push_back({each.time_ms, each.key, batch_model::joined(nullptr, &each.value)});
+  }
 }
 
 /// A table's updates in the order of time.
@@ -60,7 +112,7 @@ events updates_of(table_kind kind, events last_input, const table_inputs& tables
   return last_input;
 }
 
-event look_up(const event& record, const events& updates, table_kind kind) {
+const std::int64_t* find_row(const event& record, const events& updates, table_kind kind) {
   const std::int64_t* row = nullptr;
   const std::int64_t* newest = nullptr;
   for (const event& each : updates) {
@@ -69,7 +121,17 @@ event look_up(const event& record, const events& updates, table_kind kind) {
     if (each.time_ms <= record.time_ms) row = newest;
   }
   if (row == nullptr && kind == table_kind::loaded_first) row = newest;
-  if (row != nullptr && *row == deletion) row = nullptr;
+  return row != nullptr && *row == deletion ? nullptr : row;
+}
+
+event look_up(const event& record, const events& updates, table_kind kind, const table_inputs& tables) {
+  const std::int64_t* row = find_row(record, updates, kind);
+  std::int64_t both = 0;
+  if (kind == table_kind::joined && row != nullptr) {
+    const std::int64_t* const direct = find_row(record, tables.direct, table_kind::direct);
+    both = batch_model::joined(direct, row);
+    row = direct == nullptr ? nullptr : &both;
+  }
   return {record.time_ms, record.key, batch_model::joined(&record.value, row)};
 }
 
@@ -101,14 +163,20 @@ events run_processor(step_kind kind, const events& in) {
 events compute_step(const step& by, const std::vector<events>& streams, const table_inputs& tables) {
   if (by.kind == step_kind::final_windows || by.kind == step_kind::final_sessions)
     return sum_windows(by.kind, streams[by.left]);
+  if (by.kind == step_kind::final_hopping || by.kind == step_kind::final_sliding)
+    return sum_overlapping_windows(by.kind, streams[by.left]);
+  if (by.kind >= step_kind::fold && by.kind <= step_kind::cogroup_fold) return fold_times(by, streams);
   if (is_processor(by.kind)) return run_processor(by.kind, streams[by.left]);
   const events updates = updates_of(by.table, streams[inputs - 1], tables);
   events out = by.kind == step_kind::merge ? streams[by.right] : events();
+  if (by.kind == step_kind::outer_join) add_unmatched_right(streams[by.left], streams[by.right], out);
   for (const event& each : streams[by.left]) {
-    if (by.kind == step_kind::join || by.kind == step_kind::left_join) {
+    if (joins_streams(by.kind)) {
       add_joined(by.kind, each, streams[by.right], out);
+    } else if (by.kind == step_kind::flat_map) {
+      out.insert(out.end(), static_cast<std::size_t>(each.value % 3), each);
     } else if (by.kind == step_kind::look_up) {
-      out.push_back(look_up(each, updates, by.table));
+      out.push_back(look_up(each, updates, by.table, tables));
     } else if (by.kind == step_kind::rekey) {
       out.push_back({each.time_ms, batch_model::key_for(each.value, by.salt), each.value});
     } else if (by.kind != step_kind::filter || passes(each.value, by.salt)) {
@@ -116,6 +184,15 @@ events compute_step(const step& by, const std::vector<events>& streams, const ta
     }
   }
   return out;
+}
+
+/// Whether the step, or one before it, holds its results until their window has closed.
+bool is_delayed(const std::vector<step>& steps, const step& last) {
+  if (last.kind == step_kind::read) return false;
+  return (last.kind >= step_kind::final_windows && last.kind <= step_kind::final_sliding) ||
+         last.kind == step_kind::final_fold || (joins_streams(last.kind) && last.kind != step_kind::join) ||
+         (last.kind == step_kind::look_up && last.table == table_kind::with_grace) ||
+         is_delayed(steps, steps[last.left]) || (has_two_inputs(last.kind) && is_delayed(steps, steps[last.right]));
 }
 
 }  // namespace
@@ -139,12 +216,15 @@ std::vector<step> make_steps(std::uint64_t seed) {
     auto kind = number < kind_names.size() ? static_cast<step_kind>(number) : step_kind::look_up;
     if (kind == step_kind::read) kind = step_kind::final_windows;
     // Each further one would multiply the records.
-    if ((kind == step_kind::join || kind == step_kind::left_join) && ++joins > 2) continue;
+    if (joins_streams(kind) && ++joins > 2) continue;
     out.push_back({.kind = kind,
                    .left = choose(),
                    .right = choose(),
                    .salt = static_cast<std::int64_t>(random() % 100),
                    .table = static_cast<table_kind>(random() % table_names.size())});
+    // Behind final results, only an aggregate with final results of its own waits.
+    if ((kind == step_kind::fold || kind == step_kind::cogroup_fold) && is_delayed(out, out.back()))
+      out.back().kind = step_kind::final_fold;
   }
   return out;
 }

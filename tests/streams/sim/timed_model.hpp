@@ -18,17 +18,25 @@ enum class step_kind : std::uint8_t {
   batch,
   final_windows,
   final_sessions,
+  final_hopping,
+  final_sliding,
+  flat_map,
   join,
   left_join,
+  outer_join,
   look_up,
+  /// These change the keys, and then aggregate with `folded`: every update, final windows, and a cogroup's updates.
+  fold,
+  final_fold,
+  cogroup_fold,
   /// Processors. The first gives each record the time since its key's previous one, as `map_with_state` would.
   measure_gaps,
   deduplicate,
   report_silence
 };
 
-/// The tables of `look_up`.
-enum class table_kind : std::uint8_t { versioned, rekeyed, summed, direct, loaded_first, global };
+/// The tables of `look_up`. `with_grace` is versioned too, and `joined` joins `direct` with `rekeyed`.
+enum class table_kind : std::uint8_t { versioned, rekeyed, summed, direct, loaded_first, global, with_grace, joined };
 
 struct step {
   step_kind kind = step_kind::read;
@@ -63,6 +71,8 @@ inline constexpr std::int64_t deletion = -1;
 inline constexpr std::int64_t expiry_ms = 1'500;
 inline constexpr std::int64_t timer_ms = 1'000;
 inline constexpr std::int64_t window_ms = 3'000;
+/// Of hopping windows, and the length of sliding ones.
+inline constexpr std::int64_t advance_ms = 1'500;
 /// Of sessions and joins.
 inline constexpr std::int64_t gap_ms = 400;
 /// The test gives its later records this value, so a filter behind an input falls silent.
@@ -72,8 +82,15 @@ inline constexpr std::int64_t filtered_value = 100;
 [[nodiscard]] inline bool is_processor(step_kind kind) {
   return kind >= step_kind::measure_gaps;
 }
+[[nodiscard]] inline bool joins_streams(step_kind kind) {
+  return kind >= step_kind::join && kind <= step_kind::outer_join;
+}
 [[nodiscard]] inline bool has_two_inputs(step_kind kind) {
-  return kind == step_kind::merge || kind == step_kind::join || kind == step_kind::left_join;
+  return kind == step_kind::merge || kind == step_kind::cogroup_fold || joins_streams(kind);
+}
+/// Another order of the times gives another result.
+[[nodiscard]] inline std::int64_t folded(std::int64_t so_far, std::int64_t time_ms) {
+  return 1 + (((so_far * 31) + time_ms) % 89);
 }
 [[nodiscard]] std::vector<step> make_steps(std::uint64_t seed);
 [[nodiscard]] std::string describe(const std::vector<step>& steps);

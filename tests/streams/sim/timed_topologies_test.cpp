@@ -45,6 +45,10 @@ number join_left(const number& left, const number* right) {
   return batch_model::joined(&left, right);
 }
 
+number join_both(const number& left, const number& right) {
+  return batch_model::joined(&left, &right);
+}
+
 number_stream rekey(const number_stream& from, number salt) {
   return from.select_key([salt](const number& value) { return batch_model::key_for(value, salt); });
 }
@@ -59,6 +63,21 @@ number_stream sum_windows(const number_stream& from, const Windows& windows, boo
   const auto grouped = from.group_by_key().windowed(windows);
   return by_record_key(suppresses ? grouped.reduce(std::plus<number>()).suppress(until_window_closes())
                                   : grouped.emit_on_close().reduce(std::plus<number>()));
+}
+
+/// Gives each record its time as its value, so that the order among the records of one key and time doesn't matter.
+grouped_stream<text, number> group_times(const number_stream& from, number salt) {
+  const auto take_time = [](const untyped_record& in, context& here) {
+    untyped_record out = in;
+    out.value = &in.timestamp_ms;
+    here.forward(out);
+  };
+  return number_stream(add_step(rekey(from, salt).position(), "KSTREAM-MAPVALUES-", "", detail::supply(take_time)))
+      .group_by_key();
+}
+
+void fold_time(number& so_far, const number& time_ms) {
+  so_far = model::folded(so_far, time_ms);
 }
 
 /// The processors of the model. The store has each key's last time.
@@ -101,11 +120,16 @@ class joined_tables {
       if (!global_) global_ = flow_.global_table<text, number>("global", {.name = "global", .in_memory = true});
       return left.left_join(*global_, [](const text& key, const number&) { return key; }, join_left);
     }
-    if (!tables_.contains(kind)) tables_.emplace(kind, make_table(kind, last_input));
-    return left.left_join(tables_.at(kind), join_left);
+    if (kind != table_kind::with_grace) return left.left_join(table_of(kind, last_input), join_left);
+    return left.left_join(table_of(table_kind::versioned, last_input), join_left,
+                          join_grace(milliseconds(model::gap_ms)));
   }
 
  private:
+  const table<text, number>& table_of(table_kind kind, const number_stream& last_input) {
+    if (!tables_.contains(kind)) tables_.emplace(kind, make_table(kind, last_input));
+    return tables_.at(kind);
+  }
   table<text, number> make_table(table_kind kind, const number_stream& last_input) {
     switch (kind) {
       case table_kind::versioned:
@@ -116,6 +140,8 @@ class joined_tables {
         return rekey(last_input, 0).group_by_key().reduce(std::plus<number>(), {.name = "summed"});
       case table_kind::direct:
         return flow_.table<text, number>("direct");
+      case table_kind::joined:
+        return table_of(table_kind::direct, last_input).join(table_of(table_kind::rekeyed, last_input), join_both);
       default:
         load_first(flow_, "loaded");
         return flow_.table<text, number>("loaded");
@@ -137,6 +163,7 @@ number_stream add_timed_step(builder& flow, const model::step& by, const std::ve
   const number_stream& left = streams[by.left];
   const number_stream& right = streams[by.right];
   const milliseconds gap(model::gap_ms);
+  const milliseconds window(model::window_ms);
   switch (by.kind) {
     case step_kind::filter:
       return left.filter([salt = by.salt](const number& value) { return model::passes(value, salt); });
@@ -147,12 +174,31 @@ number_stream add_timed_step(builder& flow, const model::step& by, const std::ve
     case step_kind::batch:
       return batch_step::add(left, "batch" + std::to_string(streams.size()), 2s);
     case step_kind::final_windows:
-      return sum_windows(left, tumbling(milliseconds(model::window_ms)), by.salt % 3 == 0);
+      return sum_windows(left, tumbling(window), by.salt % 3 == 0);
     case step_kind::final_sessions:
       return sum_windows(left, sessions(gap), by.salt % 3 == 0);
+    case step_kind::final_hopping:
+      return sum_windows(left, hopping(window, milliseconds(model::advance_ms)), by.salt % 3 == 0);
+    case step_kind::final_sliding:
+      return sum_windows(left, sliding(milliseconds(model::advance_ms)), by.salt % 3 == 0);
+    case step_kind::flat_map:
+      return left.flat_map_values(
+          [](const number& value) { return std::vector<number>(static_cast<std::size_t>(value % 3), value); });
+    case step_kind::fold:
+      return group_times(left, by.salt).aggregate(number{0}, fold_time).to_stream();
+    case step_kind::final_fold:
+      return by_record_key(
+          group_times(left, by.salt).windowed(tumbling(window)).emit_on_close().aggregate(number{0}, fold_time));
+    case step_kind::cogroup_fold:
+      return group_times(left, by.salt)
+          .cogroup<number>(fold_time)
+          .cogroup(group_times(right, by.salt), fold_time)
+          .aggregate(0)
+          .to_stream();
     case step_kind::join:
-      return left.join(
-          right, [](const number& one, const number& other) { return join_left(one, &other); }, within(gap));
+      return left.join(right, join_both, within(gap));
+    case step_kind::outer_join:
+      return left.outer_join(right, batch_model::joined, within(gap));
     case step_kind::left_join:
       return left.left_join(right, join_left, within(gap));
     case step_kind::look_up:

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "streams/runtime/checks/key_check.hpp"
+#include "streams/topology/edition.hpp"
 
 namespace moldau::streams {
 namespace {
@@ -28,7 +29,7 @@ bool reads_repartition_topic(const topology_parts& parts, const subtopology& gro
   });
 }
 
-/// The users' topics that a join or a cogroup reads together with `topic`.
+/// The topics that a join or a cogroup reads together with `topic`.
 std::set<std::string> inputs_joined_with(const topology_parts& parts, const std::string& topic) {
   std::set<std::string> out;
   for (const std::vector<std::string>& sources : parts.copartitioned) {
@@ -39,7 +40,6 @@ std::set<std::string> inputs_joined_with(const topology_parts& parts, const std:
     }
     if (topics.erase(topic) > 0) out.merge(topics);
   }
-  std::erase_if(out, [&](const std::string& each) { return parts.is_internal(each); });
   return out;
 }
 
@@ -124,16 +124,18 @@ result<void> check_store_placements(const thread_services& with, const std::stri
   return {};
 }
 
-partition_check::partition_check(thread_services& with, task_id task, const task::input& from,
+partition_check::partition_check(thread_services& with, task& of, const task::input& from,
                                  const store_formats& committed, store_formats& to_commit)
-    : with_(with), task_(task), from_(from), to_commit_(to_commit) {
+    : with_(with), of_(of), task_(of.id()), from_(from), to_commit_(to_commit) {
   const application_plan& plan = with.plan;
   const std::optional<task_input> input = plan.input_of(from.topic);
-  if (!input || plan.parts().is_internal(input->topic) || plan.stores_of(task).empty()) return;
+  if (!input || plan.parts().is_internal(input->topic) || plan.stores_of(task_).empty()) return;
   // The plan doesn't know partitions that were added after the start.
-  if (task.partition < input->partitions) partitions_ = input->partitions;
+  if (task_.partition < input->partitions) partitions_ = input->partitions;
   meets_repartitioned_ = reads_repartition_topic(plan.parts(), plan.groups[input->subtopology]);
   joined_ = inputs_joined_with(plan.parts(), input->topic);
+  joins_repartitioned_ =
+      std::erase_if(joined_, [&](const std::string& each) { return plan.parts().is_internal(each); }) > 0;
   if (const auto found = committed.find(misplaced_keys_key(from.topic)); found != committed.end()) {
     report(with.held->placements().add(from.topic, {found->second}, std::nullopt, partitions_));
   }
@@ -171,11 +173,12 @@ void partition_check::report(key_placement placement) {
   }
   if (placement.rules_out(client::partitioner::java)) with_.held->note_misplaced_keys(task_.subtopology, from_.topic);
   if (meets_repartitioned_ && placement.rules_out(with_.clients.producer.partitioner)) {
-    warn_once(fmt::format(
+    const std::string problem = fmt::format(
         "joins of {} with re-keyed records miss rows, because it was written with another partitioner than the "
         "application's. Read the topic as a stream and call repartition(), or set the property partitioner: "
         "librdkafka's default is consistent_random",
-        from_.topic));
+        from_.topic);
+    if (!joins_repartitioned_ || !refuse_join(problem)) warn_once(problem);
   }
   for (const std::string& other : joined_) warn_of_joined_topic(placement, other);
 }
@@ -187,11 +190,22 @@ void partition_check::warn_of_joined_topic(key_placement placement, const std::s
   if (!is_own_known && !theirs.conflicts_with(placement)) return;
   const auto [first, second] = std::minmax(from_.topic, other);
   const std::string heading = fmt::format("joins of {} with {} miss rows", first, second);
-  if (!known.is_new_warning(heading)) return;
-  with_.warn(
+  const std::string problem = fmt::format(
       "{}, because only {} is partitioned by {}: give their producers one partitioner, or read both as streams "
       "and call repartition()",
       heading, is_own_known ? from_.topic : other, (is_own_known ? placement : theirs).partitioner_name());
+  if (!refuse_join(problem) && known.is_new_warning(heading)) with_.warn("{}", problem);
+}
+
+bool partition_check::refuse_join(const std::string& problem) const {
+  const topology_parts& parts = with_.plan.parts();
+  if (!parts.requires_repartition) return false;
+  of_.fail(
+      {errc::invalid_argument,
+       fmt::format("{}. Then run `moldau streams reset {} --execute`, so that the earlier records are joined too. To "
+                   "accept the missed rows, give the builder {}",
+                   problem, with_.plan.application_id, spell_disabled(parts, "require_repartition"))});
+  return true;
 }
 
 }  // namespace moldau::streams

@@ -23,8 +23,8 @@ void add_store_placements(const thread_services& with, task_id task, store_forma
 /// clients partition by other hashes or other bytes, and then joins and lookups miss rows.
 class partition_check {
  public:
-  /// `with` and `from` must outlive this object. `committed` is of the partition's last commit.
-  partition_check(thread_services& with, task_id task, const task::input& from, const store_formats& committed,
+  /// `with`, `of` and `from` must outlive this object. `committed` is of the partition's last commit.
+  partition_check(thread_services& with, task& of, const task::input& from, const store_formats& committed,
                   store_formats& to_commit);
 
   void add(const record_view& record) {
@@ -45,8 +45,11 @@ class partition_check {
   /// Commits record the placement, because a table's topic may get no record for a long time after a restart.
   void report(key_placement placement);
   void warn_of_joined_topic(key_placement placement, const std::string& other) const;
+  /// Fails the task and returns true, if the program has `require_repartition`.
+  [[nodiscard]] bool refuse_join(const std::string& problem) const;
 
   thread_services& with_;
+  task& of_;
   task_id task_;
   const task::input& from_;
   store_formats& to_commit_;
@@ -54,6 +57,8 @@ class partition_check {
   std::int32_t partitions_ = 0;
   /// The task also reads a topic that the application's own producer has partitioned.
   bool meets_repartitioned_ = false;
+  /// It is joined with such a topic.
+  bool joins_repartitioned_ = false;
   /// The other input topics that this one is joined with.
   std::set<std::string> joined_;
   key_placement reported_;

@@ -19,6 +19,9 @@ namespace {
 /// In a backlog, the watermarks move this often, so that the stores can expire their rows.
 constexpr std::uint64_t records_per_watermark = 4'096;
 
+/// The brokers' default of `message.timestamp.after.max.ms`, so they take the results of every accepted record.
+constexpr std::int64_t future_time_max_ms = 3'600'000;
+
 /// Retention would delete the change of an open window with an old event time at once. So its record gets the wall
 /// clock's time, and this header has the row's (int64).
 constexpr std::string_view row_time_header = "moldau.time";
@@ -133,7 +136,7 @@ void live_task::add_input(const topic_partition& partition, const client::commit
   offset_metadata times = read_offset_metadata(start.metadata);
   if (order_) order_->add_input(queues_.at(partition), times.operators);
   const auto unlimited_time = times.operators.extract(partition_time_key());
-  queues_.at(partition).placement.emplace(with_, id(), *core_->find_input(topic), times.formats, formats_);
+  queues_.at(partition).placement.emplace(with_, *core_, *core_->find_input(topic), times.formats, formats_);
   const key_check& keys = queues_.at(partition).keys.emplace(with_.plan.parts(), *core_, *core_->find_input(topic),
                                                              has_sibling_tasks(), with_.held->keys());
   if (const auto split = keys.find_refusal(times.formats)) core_->fail({errc::invalid_record, split->message});
@@ -630,6 +633,10 @@ on_error live_task::decide(const failed_record& record) {
         policy_name(record.at));
   }
   return decided;
+}
+
+std::int64_t live_task::time_max_ms() const {
+  return with_.plan.parts().refuses_future_times ? wall_clock_ms() + future_time_max_ms : plausible_time_max_ms;
 }
 
 bool live_task::may_skip(failed_step at) const {

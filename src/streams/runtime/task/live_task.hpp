@@ -153,7 +153,7 @@ class live_task final : task_surroundings {
   }
   [[nodiscard]] join_counts* counts_of_join(const std::string& node) override { return &with_.counts.joins[node]; }
   [[nodiscard]] std::int64_t wall_clock_ms() const override { return with_.home.wall_ms(); }
-  [[nodiscard]] std::int64_t time_max_ms() const override { return plausible_time_max_ms; }
+  [[nodiscard]] std::int64_t time_max_ms() const override;
   [[nodiscard]] record_cache_budget* record_caches() override {
     return with_.record_caches.max_bytes > 0 ? &with_.record_caches : nullptr;
   }

@@ -12,6 +12,7 @@
 #include "streams/state/replaced_rows.hpp"
 #include "streams/state/saturated.hpp"
 #include "streams/state/timed_store.hpp"
+#include "streams/topology/edition.hpp"
 #include "streams/topology/time_flow.hpp"
 
 namespace moldau::streams {
@@ -180,6 +181,13 @@ result<std::int64_t> task::extract_time(const input& from, const record_view& re
   }
   if (time <= around_.time_max_ms()) return time;
   // Such a time would be committed as the stream's time, and close every window for good.
+  if (time <= plausible_time_max_ms) {
+    return moldau::fail(
+        errc::invalid_timestamp,
+        fmt::format("timestamp_of returned {}, which is {} minutes ahead of this machine's clock, and would close all "
+                    "windows until then. If such times are right, give the builder {}",
+                    time, (time - around_.wall_clock_ms()) / 60'000, spell_disabled(parts_, "refuse_future_times")));
+  }
   return moldau::fail(errc::invalid_timestamp,
                       fmt::format("timestamp_of returned {}, which is after the year 9999: times are in ms", time));
 }

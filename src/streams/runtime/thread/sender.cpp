@@ -19,7 +19,7 @@ bool blames_record(errc code) {
          code == errc::invalid_timestamp;
 }
 
-std::string_view changelog_advice(errc code) {
+std::string_view refusal_advice(errc code) {
   if (code == errc::invalid_timestamp) {
     return "; raise the topic's message.timestamp.after.max.ms or message.timestamp.before.max.ms";
   }
@@ -233,21 +233,24 @@ void sender::take_report(const client::delivery_report& report) {
 }
 
 void sender::take_failure(tracked_record& record, std::string_view topic, const error& why) {
-  record.state = why.code == errc::cancelled ? progress::cancelled : progress::refused;
+  // A refused batch leaves a gap in a transaction's sequence numbers. The refusal is the error to report.
+  const bool is_cancelled = why.code == errc::cancelled ||
+                            (why.code == errc::out_of_order_sequence_number && has_refusals_ && is_transactional());
+  record.state = is_cancelled ? progress::cancelled : progress::refused;
   if (failure_) return;
-  if (why.code == errc::cancelled) {
+  if (is_cancelled) {
     has_refusals_ = true;
   } else if (!blames_record(why.code)) {
     const errc code = why.code == errc::out_of_memory ? errc::timed_out : why.code;
     abort({code, fmt::format("topic {} takes no records: {}", topic, why.message)});
   } else if (record.changelog_end != nullptr) {
     // Going on would leave a row in the store that its changelog lacks.
-    abort({why.code,
-           fmt::format("the changelog {} refuses a row: {}{}", topic, why.message, changelog_advice(why.code))});
+    abort(
+        {why.code, fmt::format("the changelog {} refuses a row: {}{}", topic, why.message, refusal_advice(why.code))});
   } else if (record.is_regrouped) {
     abort({why.code, fmt::format("topic {} refuses an update of a regrouped table, which no handler can skip, because "
                                  "the aggregate would go wrong: {}{}",
-                                 topic, why.message, changelog_advice(why.code))});
+                                 topic, why.message, refusal_advice(why.code))});
   } else if (record.node.empty()) {
     abort({why.code, fmt::format("the dead-letter topic {} refuses a record: {}", topic, why.message)});
   } else {
@@ -353,7 +356,8 @@ result<void> sender::ask_about(const tracked_record& refused) {
     record.offset = refused.source->offset;
   }
   if (is_transactional() && !refused.needs_lookup) {
-    return fail(record.why.code, describe(record) + "; with exactly-once, no handler can skip a refused record");
+    return fail(record.why.code, fmt::format("{}; with exactly-once, no handler can skip a refused record{}",
+                                             describe(record), refusal_advice(record.why.code)));
   }
   on_error decided = on_error::fail;
   try {
