@@ -49,6 +49,11 @@ bytes_view waiting_records::key_of(place at) {
 }
 
 void waiting_records::start(place taken) {
+  parts_.rows.walk({}, {}, [this](bytes_view key, bytes_view, std::int64_t) {
+    ++size_;
+    highest_ms_ = place_of_row(key).time_ms;
+    return true;
+  });
   load_first_rows();
   while (!is_empty() && first_.begin()->first <= taken) erase(take_first().at);
   last_taken_ = taken;
@@ -93,6 +98,8 @@ void waiting_records::add(place at, std::string_view topic, const record_view& r
   const bytes_view key = key_of(at);
   parts_.rows.put(key, bytes_view(value_), -1);
   parts_.log.write({.key = key, .value = bytes_view(value_)});
+  ++size_;
+  highest_ms_ = std::max(highest_ms_, at.time_ms);
 
   const bool is_last = is_empty() || at > first_.rbegin()->first;
   if (is_last && (has_later_rows_ || is_first_full())) {
@@ -113,6 +120,7 @@ waiting_records::taken_record waiting_records::take_first() {
   taken_ = std::move(first.mapped());
   first_bytes_ -= taken_.size();
   if (is_empty() && has_later_rows_) load_first_rows();
+  size_ = is_empty() ? 0 : size_ - 1;
 
   bytes_view rest = as_bytes(taken_);
   MOLDAU_ASSERT(rest.size() >= sizeof(std::int64_t));

@@ -42,8 +42,12 @@ class waiting_records final : public state_store {
   /// `at` must be after `last_taken`.
   void add(place at, std::string_view topic, const record_view& record);
   [[nodiscard]] bool is_empty() const { return first_.empty(); }
+  /// A record that is added twice may count twice, until the store is empty.
+  [[nodiscard]] std::int64_t size() const { return size_; }
   /// `INT64_MAX` if no record waits.
   [[nodiscard]] std::int64_t first_ms() const { return is_empty() ? INT64_MAX : first_.begin()->first.time_ms; }
+  /// Of all records that have waited since the start; -1 if none has.
+  [[nodiscard]] std::int64_t highest_ms() const { return highest_ms_; }
   /// The record's row stays until `erase`.
   [[nodiscard]] taken_record take_first();
   [[nodiscard]] place last_taken() const { return last_taken_; }
@@ -58,6 +62,8 @@ class waiting_records final : public state_store {
 
   store_parts parts_;
   place last_taken_;
+  std::int64_t size_ = 0;
+  std::int64_t highest_ms_ = -1;
   /// The rows that follow `last_taken_` without a gap. Empty only if there is none.
   std::map<place, std::string> first_;
   std::size_t first_bytes_ = 0;

@@ -37,6 +37,7 @@ TEST_F(WaitingRecords, LeaveInTheOrderOfTimeAcrossRestarts) {
       records_->add(at, "in", {.value = as_bytes(expected[at])});
       continue;
     }
+    ASSERT_EQ(records_->size(), std::ssize(expected));
     ASSERT_EQ(records_->first_ms(), expected.begin()->first.time_ms);
     const waiting_records::taken_record taken = records_->take_first();
     ASSERT_EQ(as_text(taken.record.value.value()), expected.extract(expected.begin()).mapped());

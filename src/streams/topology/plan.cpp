@@ -78,6 +78,12 @@ class partition_counts {
     }
   }
 
+  /// Before `settle`: the internal topic doesn't follow its writers.
+  void keep(const std::string& topic, std::int32_t count) {
+    counts_[topic] = count;
+    kept_.insert(topic);
+  }
+
   result<void> settle(const std::vector<subtopology>& groups) {
     // Each round settles one internal topic at least, for a topic can't be filled from itself alone.
     for (std::size_t round = 0; round <= parts_.internal_topics.size(); ++round) {
@@ -119,7 +125,7 @@ class partition_counts {
       if (node.kind != node_kind::sink || !parts_.is_internal(node.sink.topic)) continue;
       const bool is_given = parts_.internal_topics.find(node.sink.topic)->second.partitions.has_value();
       std::int32_t& count = counts_[node.sink.topic];
-      if (!is_given) count = std::max(count, most);
+      if (!is_given && !kept_.contains(node.sink.topic)) count = std::max(count, most);
     }
   }
 
@@ -174,6 +180,7 @@ class partition_counts {
   const topology_parts& parts_;
   const topics_by_node& reads_;
   std::map<std::string, std::int32_t> counts_;
+  std::set<std::string> kept_;
 };
 
 }  // namespace
@@ -227,7 +234,8 @@ std::vector<std::string> source_topics(const topology_parts& parts) {
 }
 
 result<application_plan> plan_application(std::shared_ptr<const topology> of, std::string application_id,
-                                          const std::map<std::string, std::int32_t>& partitions) {
+                                          const std::map<std::string, std::int32_t>& partitions,
+                                          const std::map<std::string, std::int32_t>& existing) {
   MOLDAU_TRY(of->check());
   const topology_parts& parts = of->parts();
   settle(parts);
@@ -247,6 +255,11 @@ result<application_plan> plan_application(std::shared_ptr<const topology> of, st
   MOLDAU_TRY_ASSIGN(const topics_by_node reads, resolve_sources(parts, out.application_id, partitions));
   for (const subtopology& group : out.groups) MOLDAU_TRY(check_patterns_match(parts, group, reads));
   partition_counts counts(parts, reads, partitions);
+  for (const auto& [name, topic] : parts.internal_topics) {
+    const auto found = existing.find(out.topic_in_cluster(name));
+    if (found != existing.end() && !topic.partitions && topic.partitioned_like.empty())
+      counts.keep(name, found->second);
+  }
   MOLDAU_TRY(counts.settle(out.groups));
   for (const auto& [name, topic] : parts.internal_topics) {
     out.internal_topics.push_back({.name = out.topic_in_cluster(name),

@@ -43,6 +43,36 @@ bool is_loaded_first(const topology_parts& parts, const std::string& topic) {
          std::ranges::any_of(parts.repartitioned_tables, [&](const auto& each) { return each.second == topic; });
 }
 
+bool joins_snapshot_of_stream(const topology_parts& parts, const node_spec& join) {
+  if (!parts.loads_tables_first.value_or(false) || join.joined_table.empty()) return false;
+  const node_spec* table = &parts.at(join.joined_table);
+  while (table->changes_rows) table = &parts.at(table->parents.front());
+  const auto is_versioned = [&](const std::string& store) { return parts.stores.at(store).history_ms.has_value(); };
+  if (!table->depends_on_order || table->is_user_processor || std::ranges::any_of(table->stores, is_versioned))
+    return false;
+  const auto is_table_topic = [&](const std::string& topic) {
+    return parts.table_topics.contains(topic) || parts.row_table_topics.contains(topic);
+  };
+  const std::set<const node_spec*> of_stream = upstream_of(parts, join);
+  return std::ranges::none_of(upstream_of(parts, *table), [&](const node_spec* each) {
+    // A table's topic has its own setting, and an aggregate's updates are no rows that existed before.
+    return std::ranges::any_of(each->source.topics, is_table_topic) || each->source.timestamp_of || each->results ||
+           each->closes_windows || of_stream.contains(each);
+  });
+}
+
+bool reads_snapshot_of_stream(const topology_parts& parts, const node_spec& source) {
+  return std::ranges::any_of(parts.nodes, [&](const auto& each) {
+    if (!joins_snapshot_of_stream(parts, each.second)) return false;
+    const std::set<const node_spec*> side = ancestors_of(parts, parts.at(each.second.joined_table));
+    const auto waits_only_for_side = [&](const node_spec* node) {
+      return std::ranges::all_of(node->order.awaited_sources,
+                                 [&](const auto& awaited) { return side.contains(&parts.at(awaited.first)); });
+    };
+    return side.contains(&source) && std::ranges::all_of(side, waits_only_for_side);
+  });
+}
+
 std::map<std::string, std::vector<std::string>> find_table_loads(const topology_parts& parts) {
   std::map<std::string, std::vector<std::string>> out;
   for (const auto& [topic, origin] : parts.repartitioned_tables) out[topic] = {origin};

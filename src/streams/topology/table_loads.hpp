@@ -18,4 +18,12 @@ namespace moldau::streams {
 /// Whether this is the input topic of a table with `load_first`.
 [[nodiscard]] bool is_loaded_first(const topology_parts& parts, const std::string& topic);
 
+/// Whether `builder_options::load_tables_first` applies to the table of this join, which `to_table` has made of a
+/// stream. Such a table stays in the order of time, and its watermark holds the join's stream until its snapshot has
+/// ended.
+[[nodiscard]] bool joins_snapshot_of_stream(const topology_parts& parts, const node_spec& join);
+
+/// Whether the source has the records of such a table, and can end its snapshot while the streams wait.
+[[nodiscard]] bool reads_snapshot_of_stream(const topology_parts& parts, const node_spec& source);
+
 }  // namespace moldau::streams

@@ -210,7 +210,7 @@ class order_planner {
   enum class row_versions : std::uint8_t { none, all, since_snapshot };
 
   /// `can_follow_time`: the table's rows depend neither on final results nor on the stream's own records.
-  row_versions plan_versions(const store_spec& store, bool can_follow_time) {
+  row_versions plan_versions(const store_spec& store, bool can_follow_time, bool is_snapshot) {
     if (store.history_ms) return row_versions::all;
     if (store.kind != store_kind::key_value) return row_versions::none;
     const node_spec& writer = writer_of(store.name);
@@ -232,8 +232,9 @@ class order_planner {
     if (!can_follow_time && !parts_.is_internal(topic)) return row_versions::none;
     keep_replaced_rows(store);
     if (!can_follow_time) return row_versions::since_snapshot;
-    parts_.stores_with_all_versions.insert(store.name);
     ordered_tables_.push_back(sources);
+    if (is_snapshot) return row_versions::since_snapshot;
+    parts_.stores_with_all_versions.insert(store.name);
     return row_versions::all;
   }
 
@@ -258,7 +259,7 @@ class order_planner {
       const store_spec& store = parts_.stores.at(name);
       // As in Kafka Streams, a join of versioned tables isn't versioned.
       if (store.history_ms && joins_tables) versions.insert(row_versions::none);
-      versions.insert(plan_versions(store, !is_delayed && !shares_source));
+      versions.insert(plan_versions(store, !is_delayed && !shares_source, joins_snapshot_of_stream(parts_, join)));
     }
     if (!parts_.watermark_idle_ms) return;
     if (shares_source) ordered_tables_.push_back(streams);

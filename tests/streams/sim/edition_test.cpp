@@ -188,6 +188,76 @@ TEST_F(RunningEdition, AResultThatTheBrokersRefuseStopsAtOnceWithItsOwnReason) {
   EXPECT_FALSE(a_.has_warned("resume at their last commit"));
 }
 
+/// The rows come without keys, as from a file. Each is a user's initial and a country.
+builder views_with_rows_of_stream(int repartitions) {
+  builder flow({.edition = 2027});
+  auto rows = flow.stream<text, text>("rows");
+  for (int i = 0; i < repartitions; ++i)
+    rows = rows.select_key([](const text& row) { return row.substr(0, 1); }).repartition();
+  flow.stream<text, text>("visits")
+      .select_key([](const text& user) { return user; })
+      .left_join(rows.to_table({.name = "rows"}), [](const text&, const text* row) { return row ? *row : "none"; })
+      .to("out");
+  return flow;
+}
+
+class SnapshotOfStream : public RunningEdition, public ::testing::WithParamInterface<int> {};
+
+TEST_P(SnapshotOfStream, IsLoadedFirstAtEveryStartAndKeepsTheOrderOfTime) {
+  for (const char* topic : {"rows", "visits"}) cluster_.create(topic, 2);
+  std::map<text, text> expected;
+  for (const text user : {"a", "b"}) {
+    const std::int64_t now_ms = cluster_.wall_ms();
+    cluster_.send("visits", {"", user, now_ms - 900});
+    // Without a repartition, a key's rows must be in its partition.
+    const auto partition = [&](int number) {
+      return GetParam() == 0 ? partition_of_key(as_bytes(user), 2) : partition_id(number);
+    };
+    for (int i = 0; i < 100; ++i) cluster_.send("rows", {user, user + "-old", now_ms - 800 + i}, partition(1));
+    cluster_.send("rows", {user, user + "-new", now_ms - 600}, partition(0));
+    cluster_.flush();
+    expected[user] = user + "-new";
+    a_.start(views_with_rows_of_stream(GetParam()), cluster_.options());
+    ASSERT_TRUE(cluster_.await([&] { return cluster_.read_table("out").contains(user); }));
+    EXPECT_EQ(cluster_.read_table("out"), expected);
+    ASSERT_EQ(cluster_.close(a_), "");
+  }
+}
+
+INSTANTIATE_TEST_SUITE_P(Repartitions, SnapshotOfStream, ::testing::Values(0, 1, 2));
+
+TEST_F(RunningEdition, RecordsThatWaitForAWatermarkCountAsLag) {
+  cluster_.create("rows", 2);
+  for (int i = 0; i < 5; ++i) cluster_.send("rows", {"a", std::to_string(i)}, partition_id(0));
+  cluster_.flush();
+  builder flow({.edition = 2027});
+  flow.stream<text, text>("rows").repartition().group_by_key().reduce(take_right).to_stream().to("out");
+  a_.start(flow, cluster_.options());
+  ASSERT_TRUE(cluster_.await([&] { return cluster_.is_committed("rows"); }));
+  // The empty partition isn't idle yet.
+  cluster_.live(4s);
+  ASSERT_THAT(cluster_.read("out"), IsEmpty());
+  EXPECT_GE(a_.app().metrics().lag(), 5);
+  EXPECT_TRUE(cluster_.await([&] { return cluster_.read("out").size() == 5 && a_.app().metrics().lag() < 5; }));
+}
+
+TEST_F(RunningEdition, AddedPartitionsMoveNoKeyOfAStoreBehindAChangeOfTheKey) {
+  cluster_.send("views", {"a", std::to_string(hour_ms_)});
+  cluster_.flush();
+  const client::properties prompt{{"metadata.max.age.ms", "1000"}};
+  a_.start(views_by_own_time({.edition = 2027}), cluster_.options(prompt));
+  ASSERT_TRUE(counts("1"));
+  for (const std::int32_t total : {2, 3}) {
+    const bool is_stopped = total == 3;
+    if (is_stopped) ASSERT_EQ(cluster_.close(a_), "");
+    cluster_.get(cluster_.admin().create_partitions({{"views", {.total = total}}}));
+    cluster_.send("views", {"a", std::to_string(hour_ms_)}, partition_id(total - 1));
+    cluster_.flush();
+    if (is_stopped) a_.start(views_by_own_time({.edition = 2027}), cluster_.options(prompt));
+    ASSERT_TRUE(counts(std::to_string(total)));
+  }
+}
+
 TEST_F(RunningEdition, TheProgramsGuaranteeWins) {
   cluster_.write("users", {{"anna", "CZ", hour_ms_}});
   application_options assigned = cluster_.options();

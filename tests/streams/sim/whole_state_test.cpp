@@ -152,6 +152,22 @@ TEST_F(WholeState, OnlyANewStoreBehindCommittedOffsetsGetsAWarning) {
   EXPECT_FALSE(a_.has_warned("store first"));
 }
 
+TEST_F(WholeState, AStoreWhoseDefaultNameHasChangedIsRefusedUntilItGetsAName) {
+  const auto joining = [](bool has_filter, const text& store) {
+    builder flow;
+    const auto in = flow.stream<text, text>("in");
+    const auto left = has_filter ? in.filter([](const text&) { return true; }) : in;
+    left.join(in, std::plus<text>(), within(1s), {.store = store}).to("out");
+    return flow;
+  };
+  write_at({1});
+  ASSERT_EQ(run(joining(false, "")), "");
+  EXPECT_THAT(run(joining(true, "")), HasSubstr("has no name of its own"));
+  EXPECT_EQ(run(joining(false, "")), "");
+  EXPECT_EQ(run(joining(true, "pairs")), "");
+  EXPECT_TRUE(a_.has_warned("is new, and lacks the records of in"));
+}
+
 TEST_F(WholeState, ARestoreFromAChangelogWithoutItsStartGetsAWarning) {
   write_at({1});
   ASSERT_EQ(run(copying({"s"})), "");

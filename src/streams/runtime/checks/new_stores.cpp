@@ -60,11 +60,26 @@ std::set<std::string> find_unwritten_topics(const application_plan& plan,
   return out;
 }
 
+/// A store of the commits that the program no longer has, and whose default name differs only in the step's number.
+std::optional<std::string> find_former_name(const topology_parts& parts, const store_spec& store,
+                                            const store_formats& committed) {
+  constexpr std::size_t digits = 10;
+  constexpr std::int32_t removed_steps_max = 200;
+  const std::size_t at = store.name.find("-000000");
+  if (at == std::string::npos) return std::nullopt;
+  store_spec former = store;
+  for (std::int32_t number = 0; number < parts.next_number + removed_steps_max; ++number) {
+    former.name.replace(at + 1, digits, fmt::format("{:010}", number));
+    if (!parts.stores.contains(former.name) && mentions_store(committed, former)) return former.name;
+  }
+  return std::nullopt;
+}
+
 }  // namespace
 
-void warn_of_new_stores(const application_plan& plan, const application_options& options,
-                        const std::map<topic_partition, client::committed_offset>& commits,
-                        const std::set<std::string>& existing_topics) {
+result<void> check_new_stores(const application_plan& plan, const application_options& options,
+                              const std::map<topic_partition, client::committed_offset>& commits,
+                              const std::set<std::string>& existing_topics) {
   std::set<std::string> read_topics;
   store_formats formats;
   for (const auto& [partition, commit] : commits) {
@@ -102,9 +117,18 @@ void warn_of_new_stores(const application_plan& plan, const application_options&
     if ((formats.empty() || store.format.empty()) && existing_topics.contains(plan.changelog_of(store))) continue;
     const std::optional<std::string> topic = find_read_input(plan, name, read_topics, existing_topics);
     if (!topic) continue;
+    if (const std::optional<std::string> former = find_former_name(plan.parts(), store, formats)) {
+      return fail(errc::invalid_argument,
+                  fmt::format("store {} is now called {}, because it has no name of its own and the steps before it "
+                              "have changed, so its rows would be lost. "
+                              "Undo the change, or give the store a name, with which it starts empty. To fill it "
+                              "again, stop all instances and run `moldau streams reset {} --execute`",
+                              *former, name, plan.application_id));
+    }
     warn(fmt::format("store {} is new, and lacks the records of {} that the application has already read", name,
                      *topic));
   }
+  return {};
 }
 
 }  // namespace moldau::streams

@@ -12,8 +12,9 @@ namespace moldau::streams {
 
 /// Warns of stores that this version of the program has added, and whose input an earlier one has already read.
 /// `existing_topics` are the internal topics from before this start.
-void warn_of_new_stores(const application_plan& plan, const application_options& options,
-                        const std::map<topic_partition, client::committed_offset>& commits,
-                        const std::set<std::string>& existing_topics);
+/// Errors: `errc::invalid_argument` if such a store has only got another number in its default name.
+[[nodiscard]] result<void> check_new_stores(const application_plan& plan, const application_options& options,
+                                            const std::map<topic_partition, client::committed_offset>& commits,
+                                            const std::set<std::string>& existing_topics);
 
 }  // namespace moldau::streams

@@ -380,6 +380,7 @@ void live_task::commit_all_partitions() {
 void live_task::tick_watermarks(rt::time_point now) {
   if (core_->has_released_records() && !failure()) follow_watermarks();
   if (!watermarks_ || failure()) return;
+  order_->note_ended_snapshots();
   const auto has_no_due_record = [](const auto& each) {
     const task_queue& queue = each.second;
     return queue.progress->waiting_since_ms || (queue.buffered() == 0 && queue.is_at_end());
@@ -436,9 +437,17 @@ std::int64_t live_task::saved_offset_sum() const {
   return sum;
 }
 
-task_metrics live_task::metrics() const {
+task_metrics live_task::metrics() {
   task_metrics out{.uncommitted_bytes = uncommitted_bytes()};
   for (const auto& [partition, queue] : queues_) out.inputs.push_back({partition, queue.lag()});
+  for (const auto& [name, log] : logs_) {
+    const auto* const waiting = dynamic_cast<const waiting_records*>(core_->find_store(name));
+    if (waiting == nullptr || queues_.empty()) continue;
+    // A step's own store has records of any input, and counts for the first.
+    const auto own = std::ranges::find(queues_, waiting, [](const auto& each) { return each.second.order->sorted; });
+    out.inputs.at(own == queues_.end() ? 0 : static_cast<std::size_t>(std::distance(queues_.begin(), own))).lag +=
+        waiting->size();
+  }
   for (const auto& [name, rows] : rows_) {
     const row_totals totals = rows->totals();
     out.stores.push_back({.name = name, .rows = totals.rows, .size_bytes = totals.bytes});

@@ -108,7 +108,7 @@ class live_task final : task_surroundings {
   [[nodiscard]] std::int64_t offset_sum() const;
   /// The part of that which outlives this object.
   [[nodiscard]] std::int64_t saved_offset_sum() const;
-  [[nodiscard]] task_metrics metrics() const;
+  [[nodiscard]] task_metrics metrics();
   /// For a query that begins at this time. Warns once if the store keeps only its open windows, and has lost earlier
   /// ones.
   void warn_of_expired_windows(const std::string& store, std::int64_t from_ms);

@@ -35,7 +35,8 @@ void warn_of_join_misses(const thread_services& with) {
     if (!with.held->placements().is_new_warning("misses of " + node)) continue;
     with.warn(
         "the join {} found no row in its table for {} of {} records. If that is unexpected, compare the keys of "
-        "both sides. A record also misses rows with later timestamps, unless all inputs of the table have load_first",
+        "both sides. A record also misses rows with later timestamps, unless the table is loaded first, by load_first "
+        "or by edition 2027",
         node, counts.misses, counts.lookups);
   }
 }

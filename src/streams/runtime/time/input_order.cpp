@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "streams/runtime/topics/offset_metadata.hpp"
+#include "streams/topology/table_loads.hpp"
 
 namespace moldau::streams {
 namespace {
@@ -27,6 +28,8 @@ std::int64_t writers_limit_ms(const task_queue& queue) {
 void input_order::add_input(task_queue& queue, operator_times& committed) {
   ordered_input& added = inputs_.emplace_back(ordered_input{.queue = &queue});
   queue.order = &added;
+  queue.progress->initial_end = queue.initial_end();
+  added.holds_joins_during_snapshot = reads_snapshot_of_stream(with_.plan.parts(), task::source_of(queue.from()));
   const auto time = committed.extract(taken_time_key());
   const auto number = committed.extract(taken_offset_key());
   if (time && number) added.committed_place = {.time_ms = time.mapped().time_ms, .number = number.mapped().time_ms};
@@ -54,6 +57,20 @@ void input_order::start() {
   }
 }
 
+void input_order::note_ended_snapshots() {
+  for (ordered_input& input : inputs_) {
+    input_progress& progress = *input.queue->progress;
+    if (progress.has_snapshot_ended) continue;
+    if (!input.snapshot_end_ms) {
+      const auto has_ended = [](const auto& each) { return each.second.has_snapshot_ended; };
+      if (!input.queue->has_passed_initial_end() || !std::ranges::all_of(progress.writers, has_ended)) continue;
+      // A row from the future must not hold the stream until its time.
+      input.snapshot_end_ms = input.sorted == nullptr ? -1 : std::min(input.sorted->highest_ms(), with_.home.wall_ms());
+    }
+    progress.has_snapshot_ended = *input.snapshot_end_ms < input.queue->from().waiting_from_ms;
+  }
+}
+
 std::int64_t input_order::next_time_ms(const ordered_input& input) const {
   const task_queue& queue = *input.queue;
   const input_progress& progress = *queue.progress;
@@ -67,6 +84,7 @@ std::int64_t input_order::next_time_ms(const ordered_input& input) const {
 bool input_order::have_others_reached(const ordered_input& input, std::int64_t time_ms) const {
   return std::ranges::all_of(input.awaited, [&](const auto& each) {
     const auto& [other, is_table] = each;
+    if (is_table && other->holds_joins_during_snapshot && !other->queue->progress->has_snapshot_ended) return false;
     return is_table ? next_time_ms(*other) > time_ms : next_time_ms(*other) >= time_ms;
   });
 }

@@ -18,6 +18,10 @@ struct ordered_input {
   task_queue* queue = nullptr;
   /// As `node_order::awaited_sources`.
   std::vector<std::pair<const ordered_input*, bool>> awaited = {};
+  /// As `reads_snapshot_of_stream`.
+  bool holds_joins_during_snapshot = false;
+  /// The highest time of the snapshot, once all its records have been read.
+  std::optional<std::int64_t> snapshot_end_ms = {};
   /// Null if the records wait in their partition.
   waiting_records* sorted = nullptr;
   waiting_records::place committed_place = {};
@@ -40,6 +44,9 @@ class input_order {
   void add_input(task_queue& queue, operator_times& committed);
   /// The stores must be restored.
   void start();
+
+  /// Between two records: sets `input_progress::has_snapshot_ended`.
+  void note_ended_snapshots();
 
   /// Whether the queue's next record must stay where it is.
   [[nodiscard]] bool must_wait(task_queue& queue);

@@ -20,13 +20,14 @@ std::string describe_late_records(late_kind kind, const std::string& number, std
     case late_kind::dropped:
       return fmt::format(
           "dropped {} as late, because its input is out of order. {}Give the step a grace period or a history that "
-          "covers the disorder, or keep such records with send_late_records_to. {}",
+          "covers the disorder, or keep such records with send_late_records_to. If all records are dropped, one may "
+          "have had a timestamp from the future: `moldau group reset` with --stream-time undoes that. {}",
           number, has_watermarks ? "" : "If the key changes before this step, call use_watermarks(). ",
           mixed_input_remedy);
     case late_kind::out_of_order:
       return fmt::format(
           "processed {} out of order, by up to {} ms, so its results may depend on timing. If the step follows a "
-          "merge or a join, call repartition() before it. {}",
+          "merge or a join, call repartition() before it. A table with a history keeps the newest row in any order. {}",
           number, lateness_ms, mixed_input_remedy);
     case late_kind::later_row:
       return fmt::format(

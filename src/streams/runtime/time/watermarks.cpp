@@ -19,6 +19,7 @@ namespace {
 ///     int8          1 if it is idle
 ///     int64         for release 0.6: the wall clock's time up to which it is idle
 ///     int64         its time. Release 0.6 neither writes nor reads it.
+///     int8          1 if its snapshot has ended. Releases up to 0.7 neither write nor read it.
 constexpr std::string_view watermark_header = "moldau.watermark";
 constexpr std::size_t watermark_min_bytes = 25;
 constexpr std::chrono::milliseconds watermark_interval{500};
@@ -106,6 +107,10 @@ result<void> watermarks::receive(input_progress& input, const record_view& recor
   if (bytes.size() >= watermark_min_bytes + sizeof(std::int64_t)) {
     next.reached_ms = number_at<std::int64_t>(bytes, watermark_min_bytes);
   }
+  constexpr std::size_t snapshot_end_at = watermark_min_bytes + sizeof(std::int64_t);
+  // An earlier watermark may be of the writer's last run, whose snapshot lacked the records since.
+  input.writers[id].has_snapshot_ended |=
+      record.offset >= input.initial_end && (bytes.size() <= snapshot_end_at || bytes[snapshot_end_at] != std::byte{0});
   latest_ms_ = std::max({latest_ms_, next.limit_ms, task_.stream_time_ms()});
   if (next.is_idle) {
     next.limit_ms = std::max(next.limit_ms, idle_limit_ms(with_.plan.parts(), inputs_, input, latest_ms_));
@@ -212,8 +217,13 @@ result<void> watermarks::send_marks(record_output& to) {
     const rt::duration usual = watermark_repeat_interval;
     const rt::duration repeat = next.is_idle ? std::min<rt::duration>(idle_ / idle_repeats, usual) : usual;
     const bool is_repeated = each.sent && (*each.sent == next || (each.sent->is_idle && next.is_idle));
-    if (is_repeated && now - each.sent_at < repeat) continue;
-    MOLDAU_TRY(send(*each.sinks.front(), next, to));
+    const auto is_in_snapshot = [&parts = with_.plan.parts(), &written = topic](const auto& input) {
+      return !input.second.has_snapshot_ended && steps_behind(parts, input.second).contains(written);
+    };
+    const bool ends_snapshot = !each.has_snapshot_ended && std::ranges::none_of(inputs_, is_in_snapshot);
+    each.has_snapshot_ended |= ends_snapshot;
+    if (is_repeated && !ends_snapshot && now - each.sent_at < repeat) continue;
+    MOLDAU_TRY(send(each, next, to));
     each.sent = next;
     each.sent_at = now;
   }
@@ -223,7 +233,8 @@ result<void> watermarks::send_marks(record_output& to) {
   return {};
 }
 
-result<void> watermarks::send(const node_spec& sink, const watermark& mark, record_output& to) const {
+result<void> watermarks::send(const output& of, const watermark& mark, record_output& to) const {
+  const node_spec& sink = *of.sinks.front();
   const std::int64_t now_ms = with_.home.wall_ms();
   std::vector<std::byte> bytes;
   append_number(bytes, task_.id().subtopology);
@@ -233,6 +244,7 @@ result<void> watermarks::send(const node_spec& sink, const watermark& mark, reco
   append_number(bytes,
                 std::min(now_ms, add_saturated(mark.reached_ms, with_.plan.parts().wall_clock_delay_ms.value_or(0))));
   append_number(bytes, mark.reached_ms);
+  bytes.push_back(static_cast<std::byte>(of.has_snapshot_ended));
   const header_view header{.key = watermark_header, .value = bytes_view(bytes)};
   const std::string topic = with_.plan.topic_in_cluster(sink.sink.topic);
   for (std::int32_t partition = 0; partition < with_.plan.inputs.at(topic).partitions; ++partition) {

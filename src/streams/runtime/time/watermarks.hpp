@@ -23,6 +23,8 @@ struct input_progress {
     rt::time_point heard_at = {};
     /// How far it was behind the fastest writer at the last check.
     std::int64_t lag_ms = 0;
+    /// A watermark since `initial_end` has said so.
+    bool has_snapshot_ended = false;
   };
 
   task::input* from = nullptr;
@@ -32,6 +34,10 @@ struct input_progress {
   std::int64_t active_ms = -1;
   /// Earlier watermarks were sent before the application's time was set back.
   offset valid_from = offset(0);
+  /// The partition's end at the task's start.
+  offset initial_end = offset(0);
+  /// The task has processed all that the users' topics behind this input held when their tasks started.
+  bool has_snapshot_ended = false;
 
   /// A record has come since the last update.
   bool has_news = false;
@@ -90,13 +96,15 @@ class watermarks {
     std::vector<const node_spec*> sinks = {};
     std::optional<watermark> sent = {};
     rt::time_point sent_at = {};
+    /// As `input_progress::has_snapshot_ended`, for all inputs that lead to the topic.
+    bool has_snapshot_ended = false;
   };
 
   void wake_up(input_progress& input);
   [[nodiscard]] bool is_waking_up() const { return with_.home.now() < waking_until_; }
   [[nodiscard]] watermark combine_writers(input_progress& input) const;
   [[nodiscard]] watermark next_mark(const output& to) const;
-  result<void> send(const node_spec& sink, const watermark& mark, record_output& to) const;
+  result<void> send(const output& of, const watermark& mark, record_output& to) const;
   void follow_wall_clock(input_progress& input, std::int64_t wall_ms) const;
   void warn_if_stuck();
   void warn_of_slow_writers();

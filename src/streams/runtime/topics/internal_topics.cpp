@@ -301,8 +301,7 @@ rt::task<result<void>> check_committed_formats(client::admin& admin, application
   if (commits->empty()) co_await warn_of_lost_offsets(admin, plan, options, found);
   std::set<std::string> existing;
   for (const auto& [topic, partitions] : found) existing.insert(topic);
-  warn_of_new_stores(plan, options, *commits, existing);
-  co_return result<void>();
+  co_return check_new_stores(plan, options, *commits, existing);
 }
 
 /// An application keeps the form of keys that its commits have, since its stores and topics hold them that way.
@@ -351,7 +350,10 @@ rt::task<result<application_plan>> prepare_topics(client::admin& admin, std::sha
                                                   const client::consumer_options& reading) {
   MOLDAU_CO_TRY(check_dead_letters_are_not_matched(of->parts(), options));
   MOLDAU_CO_TRY_ASSIGN(const partition_numbers sources, co_await source_partitions(admin, of->parts()));
-  MOLDAU_CO_TRY_ASSIGN(application_plan plan, plan_application(std::move(of), options.application_id, sources));
+  MOLDAU_CO_TRY_ASSIGN(const application_plan first, plan_application(of, options.application_id, sources));
+  MOLDAU_CO_TRY_ASSIGN(const partition_numbers existing, co_await partitions_now(admin, internal_names(first)));
+  MOLDAU_CO_TRY_ASSIGN(application_plan plan,
+                       plan_application(std::move(of), options.application_id, sources, existing));
   MOLDAU_CO_TRY(co_await check_committed_formats(admin, plan, options));
   MOLDAU_CO_TRY(co_await choose_key_form(admin, plan, options, reading));
   result<void> created = co_await create_missing(admin, plan, options, true);
@@ -370,7 +372,10 @@ rt::task<result<void>> check_topics(client::admin& admin, const application_plan
   MOLDAU_CO_TRY_ASSIGN(partition_numbers sources, co_await source_partitions(admin, running.parts(), stop));
   // A pattern whose topics have all been deleted must not hold up the other tasks.
   sources.insert(running.matched_topics.begin(), running.matched_topics.end());
-  MOLDAU_CO_TRY_ASSIGN(const application_plan plan, plan_application(running.of, running.application_id, sources));
+  partition_numbers existing;
+  for (const planned_topic& topic : running.internal_topics) existing[topic.name] = topic.partitions;
+  MOLDAU_CO_TRY_ASSIGN(const application_plan plan,
+                       plan_application(running.of, running.application_id, sources, existing));
   co_return co_await check_partitions(admin, plan, stop);
 }
 
