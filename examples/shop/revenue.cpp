@@ -73,6 +73,8 @@ std::pair<std::string, nlohmann::json> report_row(const ms::windowed<std::string
 
 ms::builder revenue_per_minute() {
   ms::builder flow({.edition = 2027});
+  // The last sales wait this long after the shop has closed, in case earlier ones are still on their way.
+  flow.use_watermarks(2s);
   const auto orders = flow.stream<std::string, order>("shop-orders", timed_by("placed_ms"));
   const auto payments = flow.stream<std::string, payment>("shop-payments", timed_by("paid_ms"));
   // A joined record has the later of its two times, which is the payment's.

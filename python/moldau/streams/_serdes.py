@@ -313,7 +313,8 @@ def aggregate_serde(first: object, given: SerdeLike, default: Serde, refuses_sub
     if given is None and isinstance(default, Json) and isinstance(first, (type, types.FunctionType)):
         raise TypeError(f"the first aggregate is a value, such as 0 or Totals(), not {first!r}: each key gets a copy of it")
     kind: type = Decimal if isinstance(first, Decimal) else type(first)
-    if given is None and (kind is Decimal or _implies_serde(kind, default) or _implies_enum(kind, default, refuses_subclasses)):
+    implies_serde = _implies_serde(kind, default) or _implies_enum(kind, default, refuses_subclasses)
+    if given is None and (kind is Decimal or implies_serde):
         return _json_of(kind)._lossless(refuses_subclasses)
     if given is None and _implies_tuples(kind, default):
         return JsonTuples(kind, reads_floats(default) or _has_floats(first))
