@@ -3,7 +3,8 @@
 
 Rows: streams.{filter,flat_map,count,count_hot,window,stream_table,stream_stream,count_large}.{per_cpu,wall},
 streams.restore, streams.memory, streams.first_output, streams.count_large.{memory,fixed_mb},
-streams.exactly_once.{share,wall}, streams.longest_pause,
+streams.exactly_once.{share,wall}, streams.longest_pause, streams.ordered.{per_cpu,share,delay},
+streams.unordered.delay,
 streams.nexmark.{q1,q3,q5,q7,q8}.{per_cpu,wall}, streams.failover and streams.failover.since_kill.
 docs/internals/benchmarks.md defines them.
 
@@ -23,7 +24,8 @@ from typing import Any
 
 from bench import machine, method, streams_failover, streams_nexmark
 from bench.figures import OURS, Figures, add_peers_option, make_parser
-from bench.streams_passes import MB, PEERS, UNCACHED, Input, Jvms, install_java, workload_jvms
+from bench.streams_passes import (MB, PEERS, PROPERTIES, UNCACHED, Input, Jvms, bench_streams, install_java, workload_jvms,
+                                  write_properties)
 
 # With the commit interval that Kafka Streams takes for this guarantee.
 EXACTLY_ONCE = {"processing.guarantee": "exactly_once_v2", "commit.interval.ms": 100}
@@ -69,6 +71,9 @@ WORKLOADS = {
 }
 # Unsaved rows may fill 9/16 of the budget, and each of these takes 72 bytes. So the thread saves at 5 million of them.
 LARGE_SAVE = Workload("count", 7_000_000, keys=6_000_000, value_bytes=16, budget_mb=612)
+ORDERED = Workload("last_value", 1_000_000, keys=10_000)
+# Of `streams.ordered.delay`, at 1,000 a second.
+LIVE_RECORDS = 10_000
 # Rows that come from another row's passes: the workload, the row, and the field of a pass's result.
 FURTHER_ROWS = {"count": ("streams.memory", "peak_rss_mb"), "flat_map": ("streams.first_output", "first_ms"),
                 "count_large": ("streams.count_large.memory", "peak_rss_mb")}
@@ -159,7 +164,45 @@ class StreamsBench(Figures):
             self.measure([OURS], lambda who: {
                 "streams.longest_pause": full.run_pass(who, jvms, EXACTLY_ONCE)["longest_pause_ms"]})
 
+    def measure_ordered_rate(self, load: Workload) -> None:
+        """Our rate with watermarks, and its share of the rate without them in the same round. Both are exactly-once."""
+        with workload_jvms(self.broker, self.folder) as jvms:
+            full = WorkloadInput(load, self.broker, self.folder)
+            full.partial_results = load.records
+            rounds = itertools.count()
+
+            def both_passes(who: str) -> dict[str, float]:
+                seconds = {}
+                for kind in method.turns(["unordered", "ordered"], next(rounds)):
+                    full.has_watermarks = kind == "ordered"
+                    seconds[kind] = full.run_pass(who, jvms, EXACTLY_ONCE)["cpu_seconds"]
+                return {"streams.ordered.per_cpu": load.records / seconds["ordered"],
+                        "streams.ordered.share": seconds["unordered"] / seconds["ordered"]}
+
+            self.measure([OURS], both_passes)
+
+    def measure_delay(self, row: str, has_watermarks: bool) -> None:
+        def run_pass(_: str) -> dict[str, float]:
+            name, file = f"delay-{next(Input.numbers)}", self.folder / "pass.properties"
+            write_properties(file, {**PROPERTIES, **EXACTLY_ONCE, "bootstrap.servers": self.broker.bootstrap,
+                                    "application.id": name, "state.dir": self.folder / name})
+            machine.make_topic(self.broker, f"{name}-input", 1)
+            try:
+                return {row: bench_streams("delay", bootstrap=self.broker.bootstrap, input=f"{name}-input", properties=file,
+                                           records=LIVE_RECORDS, watermarks=int(has_watermarks))["median_ms"]}
+            finally:
+                machine.remove_topics(self.broker, f"{name}-")
+
+        self.measure([OURS], run_pass)
+
     def measure_all(self) -> None:
+        if self.wanted("streams.ordered.per_cpu", "streams.ordered.share"):
+            with self.attempt("streams.ordered"):
+                self.measure_ordered_rate(ORDERED.divided(20 if self.options.quick else 1))
+        for row, has_watermarks in (("streams.ordered.delay", True), ("streams.unordered.delay", False)):
+            if self.wanted(row):
+                with self.attempt(row):
+                    self.measure_delay(row, has_watermarks)
         if self.wanted("streams.longest_pause"):
             with self.attempt("streams.longest_pause"):
                 self.measure_pause(LARGE_SAVE.divided(20 if self.options.quick else 1))

@@ -77,6 +77,7 @@ class Input:
     # Whether moldau runs with a record cache of Kafka's default size.
     caches_ours = False
     measures_pauses = False
+    has_watermarks = False
     # Subclasses set these: the records that a pass waits for, the memory that it fills, and its own properties.
     records: int
     partial_results = 0
@@ -131,7 +132,8 @@ class Input:
             options = {"topology": self.shape["topology"], "input": self.topic, "second": self.second, "output": output,
                        "records": self.records, "properties": file, "partial_results": self.partial_results}
             if who == OURS:
-                done = bench_streams("pass", **options, pauses=int(self.measures_pauses))
+                done = bench_streams("pass", **options, pauses=int(self.measures_pauses),
+                                     watermarks=int(self.has_watermarks))
             else:
                 done = jvms[who].ask(*options.values(), timeout=PASS_SECONDS)
             self.check_output(who, output)

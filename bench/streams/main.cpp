@@ -4,7 +4,7 @@
 //   bench_streams expect WORKLOAD                                      prints the digest of the right output
 //   bench_streams digest --bootstrap B --topic T                       prints the digest of a topic's partition 0
 //   bench_streams json --kind person|auction|bid --events N ...        prints Nexmark's events for bench/views.py
-//   bench_streams pass ...                                             see pass.hpp
+//   bench_streams pass | delay ...                                     see pass.hpp
 //   bench_streams instance | increment | check-counts ...              see failover.hpp
 //
 // WORKLOAD is --topology NAME --keys N --records N [--key-bytes N] [--value-bytes N] --start-ms N,
@@ -120,6 +120,8 @@ int main(int argc, char** argv) {
     nexmark::print_json_lines(nexmark::generator::from(given), given.text("kind"));
   } else if (command == "pass") {
     run_pass(given);
+  } else if (command == "delay") {
+    measure_delay(given);
   } else if (command == "instance") {
     run_instance(given);
   } else if (command == "increment") {
@@ -127,6 +129,6 @@ int main(int argc, char** argv) {
   } else if (command == "check-counts") {
     check_counts(given);
   } else {
-    give_up("the commands are fill, expect, digest, json, pass, instance, increment and check-counts");
+    give_up("the commands are fill, expect, digest, json, pass, delay, instance, increment and check-counts");
   }
 }

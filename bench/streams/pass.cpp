@@ -2,10 +2,12 @@
 
 #include "bench/streams/pass.hpp"
 
+#include <algorithm>
 #include <chrono>
 #include <cstdint>
 #include <cstdio>
 #include <string>
+#include <thread>
 #include <utility>
 #include <vector>
 
@@ -13,6 +15,7 @@
 #include "bench/streams/nexmark/events.hpp"
 #include "bench/streams/nexmark/queries.hpp"
 #include "bench/streams/progress.hpp"
+#include "bench/streams/topics.hpp"
 #include "bench/streams/workload.hpp"
 #include "moldau/streams/application.hpp"
 #include "moldau/streams/builder.hpp"
@@ -22,6 +25,35 @@ namespace {
 
 namespace ms = moldau::streams;
 using std::chrono::milliseconds;
+
+/// With watermarks, the records wait in a store before the aggregate.
+ms::stream<std::string, std::string> keep_last_values(const ms::stream<std::string, std::string>& in) {
+  return in.repartition()
+      .group_by_key()
+      .reduce([](const std::string&, const std::string& last) { return last; })
+      .to_stream();
+}
+
+ms::builder make_builder(const arguments& given) {
+  return ms::builder({.watermarks = given.number("watermarks", 0) != 0});
+}
+
+ms::application start_application(const ms::builder& flow, const arguments& given) {
+  return value_or_give_up(
+      ms::application::start(flow, value_or_give_up(ms::application_options::from_file(given.text("properties")))));
+}
+
+void await_and_close(ms::application& app, progress& so_far) {
+  while (!so_far.done.try_acquire_for(milliseconds(500))) {
+    if (app.state() == ms::application_state::failed) give_up(app.wait().error().message);
+  }
+  if (const auto closed = app.close(); !closed) give_up(closed.error().message);
+}
+
+template <typename Clock>
+std::int64_t now_ms() {
+  return std::chrono::duration_cast<milliseconds>(Clock::now().time_since_epoch()).count();
+}
 
 void describe(ms::builder& flow, const arguments& given, progress& so_far) {
   const std::string topology = given.text("topology");
@@ -53,6 +85,8 @@ void describe(ms::builder& flow, const arguments& given, progress& so_far) {
     in.join(flow.table<std::string, std::string>(given.text("second")), concatenate).to(out);
   } else if (topology == "stream_stream") {
     in.join(counted(given.text("second")), concatenate, ms::within(milliseconds(join_ms))).to(out);
+  } else if (topology == "last_value") {
+    keep_last_values(in).peek([&so_far](const std::string&) { so_far.count_partial_result(); }).to(out);
   } else if (topology == "restore") {
     // The results are the restored rows.
     in.group_by_key()
@@ -71,22 +105,44 @@ void run_pass(const arguments& given) {
   so_far.input_records = given.number("records", 0);
   so_far.partial_results = given.number("partial-results", 0);
   so_far.measures_pauses = given.number("pauses", 0) != 0;
-  ms::builder flow;
+  ms::builder flow = make_builder(given);
   (nexmark::is_query(given.text("topology")) ? nexmark::describe_query : describe)(flow, given, so_far);
-  auto options = ms::application_options::from_file(given.text("properties"));
-  if (!options) give_up(options.error().message);
   const usage at_start = usage::now();
-  auto app = ms::application::start(flow, *std::move(options));
-  if (!app) give_up(app.error().message);
-  while (!so_far.done.try_acquire_for(milliseconds(500))) {
-    if (app->state() == ms::application_state::failed) give_up(app->wait().error().message);
-  }
-  if (const auto closed = app->close(); !closed) give_up(closed.error().message);
+  ms::application app = start_application(flow, given);
+  await_and_close(app, so_far);
   const usage used = usage::now() - so_far.at_first;
   std::printf(R"({"seconds": %f, "cpu_seconds": %f, "peak_rss_mb": %f, "first_ms": %f, "longest_pause_ms": %f})"
               "\n",
               used.wall_seconds, used.cpu_seconds, peak_rss_mb(), (so_far.at_first - at_start).wall_seconds * 1000,
               std::chrono::duration<double, std::milli>(so_far.longest_pause).count());
+}
+
+void measure_delay(const arguments& given) {
+  using std::chrono::steady_clock;
+  progress so_far;
+  so_far.input_records = given.number("records", 0);
+  std::vector<std::int64_t> delays_ms;
+  ms::builder flow = make_builder(given);
+  const auto stamped = flow.stream<std::string, std::string>(given.text("input")).map_values([](const std::string&) {
+    return std::to_string(now_ms<steady_clock>());
+  });
+  keep_last_values(stamped).for_each([&](const std::string& read_ms) {
+    delays_ms.push_back(now_ms<steady_clock>() - std::stoll(read_ms));
+    so_far.count_input();
+  });
+  ms::application app = start_application(flow, given);
+  write_topic(given.text("bootstrap"), given.text("input"), [&](const record_sink& sink) {
+    const steady_clock::time_point start = steady_clock::now();
+    for (std::int64_t i = 0; i < so_far.input_records; ++i) {
+      std::this_thread::sleep_until(start + milliseconds(i));
+      sink(std::to_string(i % 1'000), "v", now_ms<std::chrono::system_clock>());
+    }
+  });
+  await_and_close(app, so_far);
+  // The first half includes the application's start.
+  delays_ms.erase(delays_ms.begin(), delays_ms.begin() + (std::ssize(delays_ms) / 2));
+  std::ranges::sort(delays_ms);
+  std::printf("{\"median_ms\": %f}\n", static_cast<double>(delays_ms.at(delays_ms.size() / 2)));
 }
 
 }  // namespace moldau::bench

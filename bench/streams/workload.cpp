@@ -123,6 +123,8 @@ void write_expected_output(const workload& load, const record_sink& sink) {
     for (std::size_t i = 1; i < load.records; ++i) sink(in.key(i), join(i), in.time_ms(i));
   } else if (load.topology == "stream_stream") {
     for (std::size_t i = 0; i < load.records; ++i) sink(in.key(i), join(i), in.partner_time_ms(i));
+  } else if (load.topology == "last_value") {
+    write_main_input(load, sink);
   } else if (load.topology == "restore") {
     for (std::size_t i = 0; i < load.records; ++i) sink(in.key(i), in.row(in.key_number(i)), in.time_ms(i));
   } else {
