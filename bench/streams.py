@@ -2,7 +2,7 @@
 """moldau's Streams beside Kafka Streams 4.3.1 on one moldau broker: `./dev bench streams`.
 
 Rows: streams.{filter,flat_map,count,count_hot,window,stream_table,stream_stream,count_large}.{per_cpu,wall},
-streams.restore, streams.memory, streams.first_output, streams.count_large.{memory,fixed_mb},
+streams.restore, streams.memory, streams.first_output, streams.count_large.{memory,state_mb},
 streams.exactly_once.{share,wall}, streams.longest_pause, streams.ordered.{per_cpu,share,delay},
 streams.unordered.delay,
 streams.nexmark.{q1,q3,q5,q7,q8}.{per_cpu,wall}, streams.failover and streams.failover.since_kill.
@@ -24,11 +24,14 @@ from typing import Any
 
 from bench import machine, method, streams_failover, streams_nexmark
 from bench.figures import OURS, Figures, add_peers_option, make_parser
-from bench.streams_passes import (MB, PEERS, PROPERTIES, UNCACHED, Input, Jvms, bench_streams, install_java, workload_jvms,
+from bench.streams_passes import (MB, PEERS, PROPERTIES, UNCACHED, Input, bench_streams, install_java, workload_jvms,
                                   write_properties)
 
 # With the commit interval that Kafka Streams takes for this guarantee.
 EXACTLY_ONCE = {"processing.guarantee": "exactly_once_v2", "commit.interval.ms": 100}
+# The clients' usual buffers fill as the machine's load has it, by more than a small budget for state.
+SMALL_BUFFERS = {"producer.buffer.memory": 2 * MB, "consumer.fetch.max.bytes": MB,
+                 "consumer.queued.max.messages.kbytes": 1024, "buffered.records.per.partition": 1000}
 
 
 @dataclasses.dataclass(frozen=True)
@@ -128,17 +131,18 @@ class StreamsBench(Figures):
             self.measure(contenders, lambda who: rows_of(name, load, full.run_pass(who, jvms)),
                          warm=contenders[:-1], settle=row_names(name)[:1],
                          warm_pass=lambda who: rows_of(name, small.load, small.run_pass(who, jvms)))
-            if name == "count_large":
-                self.check_budget(load, jvms)
 
-    def check_budget(self, load: Workload, jvms: Jvms) -> None:
-        """The fixed part is the peak of the same program on as many records of only 1,000 keys."""
-        few_keys = WorkloadInput(dataclasses.replace(load, keys=1000), self.broker, self.folder)
-        self.measure([OURS], lambda who: {"streams.count_large.fixed_mb": few_keys.run_pass(who, jvms)["peak_rss_mb"]})
-        peak, fixed = (max(self.figures[f"streams.count_large.{row}"][OURS]) for row in ("memory", "fixed_mb"))
-        verdict = "within" if peak <= fixed + 1.2 * load.budget_mb else "OVER"
-        self.say(f"budget streams.count_large {verdict}: peak {peak:.0f} MB, budget {load.budget_mb} MB, "
-                 f"fixed part {fixed:.0f} MB")
+    def measure_state_memory(self, load: Workload) -> None:
+        """The peak, less that of the same program on as many records of only 1,000 keys."""
+        with workload_jvms(self.broker, self.folder) as jvms:
+            few_keys = dataclasses.replace(load, keys=1000)
+            inputs = [WorkloadInput(each, self.broker, self.folder) for each in (load, few_keys)]
+
+            def both_passes(who: str) -> dict[str, float]:
+                peak, fixed = (each.run_pass(who, jvms, SMALL_BUFFERS)["peak_rss_mb"] for each in inputs)
+                return {"streams.count_large.state_mb": peak - fixed}
+
+            self.measure([OURS], both_passes)
 
     def measure_exactly_once(self, load: Workload) -> None:
         """Our rate on the wall clock with exactly-once, and its share of the at-least-once rate in the same round."""
@@ -203,6 +207,9 @@ class StreamsBench(Figures):
             if self.wanted(row):
                 with self.attempt(row):
                     self.measure_delay(row, has_watermarks)
+        if self.wanted("streams.count_large.state_mb"):
+            with self.attempt("streams.count_large.state_mb"):
+                self.measure_state_memory(WORKLOADS["count_large"].divided(20 if self.options.quick else 1))
         if self.wanted("streams.longest_pause"):
             with self.attempt("streams.longest_pause"):
                 self.measure_pause(LARGE_SAVE.divided(20 if self.options.quick else 1))

@@ -37,7 +37,8 @@ enum class task_state : std::uint8_t {
 /// A partition that a task reads.
 struct input_metrics {
   topic_partition partition;
-  /// Offsets between the next record to process and the partition's end, as of the last fetch.
+  /// Offsets between the next record to process and the partition's end, as of the last fetch, and the records
+  /// that wait in a store for a watermark.
   std::int64_t lag = 0;
 };
 
