@@ -7,10 +7,10 @@
 #include <cstdint>
 #include <cstdio>
 #include <string>
-#include <thread>
 #include <utility>
 #include <vector>
 
+#include "bench/client/pace.hpp"
 #include "bench/client/usage.hpp"
 #include "bench/streams/nexmark/events.hpp"
 #include "bench/streams/nexmark/queries.hpp"
@@ -132,9 +132,9 @@ void measure_delay(const arguments& given) {
   });
   ms::application app = start_application(flow, given);
   write_topic(given.text("bootstrap"), given.text("input"), [&](const record_sink& sink) {
-    const steady_clock::time_point start = steady_clock::now();
+    const pace due(1'000);
     for (std::int64_t i = 0; i < so_far.input_records; ++i) {
-      std::this_thread::sleep_until(start + milliseconds(i));
+      due.wait_for(i);
       sink(std::to_string(i % 1'000), "v", now_ms<std::chrono::system_clock>());
     }
   });
