@@ -71,6 +71,7 @@ class order_planner {
     for (const source_names& sources : ordered_tables_) order_sources(sources);
     for (const std::string& name : parts_.order) {
       if (parts_.at(name).depends_on_order) plan_step(parts_.at(name));
+      if (parts_.at(name).aggregates_in_order) plan_aggregate(parts_.at(name));
     }
   }
 
@@ -180,6 +181,15 @@ class order_planner {
     step.order.is_in_order = true;
   }
 
+  void plan_aggregate(const node_spec& aggregate) {
+    std::set<const node_spec*> upstream = upstream_of(parts_, aggregate);
+    upstream.erase(&aggregate);
+    // Behind final results the watermark lags by a window, and so would the aggregate's updates. Its own final results
+    // wait for that watermark anyway.
+    if (std::ranges::any_of(upstream, delays_results) && !delays_results(&aggregate)) return;
+    order_sources(sources_among(ancestors_of(parts_, aggregate)));
+  }
+
   /// The node that forwards the updates of this store.
   [[nodiscard]] const node_spec& writer_of(const std::string& store) const {
     for (const auto& [name, node] : parts_.nodes) {
@@ -200,7 +210,7 @@ class order_planner {
   enum class row_versions : std::uint8_t { none, all, since_snapshot };
 
   /// `can_follow_time`: the table's rows depend neither on final results nor on the stream's own records.
-  row_versions plan_versions(const store_spec& store, bool can_follow_time) {
+  row_versions plan_versions(const store_spec& store, bool can_follow_time, bool is_snapshot) {
     if (store.history_ms) return row_versions::all;
     if (store.kind != store_kind::key_value) return row_versions::none;
     const node_spec& writer = writer_of(store.name);
@@ -222,8 +232,9 @@ class order_planner {
     if (!can_follow_time && !parts_.is_internal(topic)) return row_versions::none;
     keep_replaced_rows(store);
     if (!can_follow_time) return row_versions::since_snapshot;
-    parts_.stores_with_all_versions.insert(store.name);
     ordered_tables_.push_back(sources);
+    if (is_snapshot) return row_versions::since_snapshot;
+    parts_.stores_with_all_versions.insert(store.name);
     return row_versions::all;
   }
 
@@ -248,7 +259,7 @@ class order_planner {
       const store_spec& store = parts_.stores.at(name);
       // As in Kafka Streams, a join of versioned tables isn't versioned.
       if (store.history_ms && joins_tables) versions.insert(row_versions::none);
-      versions.insert(plan_versions(store, !is_delayed && !shares_source));
+      versions.insert(plan_versions(store, !is_delayed && !shares_source, joins_snapshot_of_stream(parts_, join)));
     }
     if (!parts_.watermark_idle_ms) return;
     if (shares_source) ordered_tables_.push_back(streams);
@@ -299,6 +310,12 @@ void add_ordered_step(const flow_position& from, const std::string& node) {
   added->second.input_key = from.key;
   added->second.input_value = from.value;
   plan_time_order(*from.in);
+}
+
+void set_aggregate_order(topology& in, const std::string& node, bool depends_on_order) {
+  const auto added = in.parts().nodes.find(node);
+  if (added == in.parts().nodes.end()) return;
+  if (std::exchange(added->second.aggregates_in_order, depends_on_order) != depends_on_order) plan_time_order(in);
 }
 
 }  // namespace moldau::streams

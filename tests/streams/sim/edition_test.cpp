@@ -8,6 +8,7 @@
 #include <string>
 #include <utility>
 
+#include "moldau/streams/record_processor.hpp"
 #include "streams/topology/topology_parts.hpp"
 #include "tests/streams/sim/streams_world.hpp"
 
@@ -66,6 +67,23 @@ TEST(StreamsEdition, EveryWindowMustStateItsGrace) {
     flow.stream<text, text>("a").join(flow.stream<text, text>("b"), take_right, windows).to("out");
     EXPECT_EQ(mistakes_of(flow).empty(), is_stated);
   }
+}
+
+TEST(StreamsEdition, AProcessorsStoreNeedsARepartitionAfterAChangeOfTheKey) {
+  class idle_processor final : public record_processor<text, text> {
+    void on_record(const record<text, text>&) override {}
+  };
+  const auto mistakes = [](const builder_options& options, bool repartitions) {
+    builder flow(options);
+    flow.add_store(make_key_value_store("s"));
+    const auto by_value = flow.stream<text, text>("in").select_key([](const text& value) { return value; });
+    (repartitions ? by_value.repartition() : by_value).process<idle_processor>({"s"}).to("out");
+    return mistakes_of(flow);
+  };
+  EXPECT_THAT(mistakes({.edition = 2027}, false), HasSubstr("call repartition() before it"));
+  EXPECT_EQ(mistakes({.edition = 2027}, true), "");
+  EXPECT_EQ(mistakes({.edition = 2027, .require_repartition = false}, false), "");
+  EXPECT_EQ(mistakes({}, false), "");
 }
 
 TEST(StreamsEdition, LoadsOnlyTablesFirstThatAStreamCanWaitFor) {
@@ -127,6 +145,117 @@ TEST_F(RunningEdition, KeepsTheStateAndCommitsInTransactions) {
   ASSERT_TRUE(counts("2"));
   EXPECT_TRUE(has_transactions());
   EXPECT_FALSE(a_.has_warned("reset"));
+}
+
+std::int64_t time_in_value(const record_view& record, std::int64_t) {
+  return std::stoll(text(as_text(record.value.value())));
+}
+
+builder views_by_own_time(const builder_options& options) {
+  builder flow(options);
+  flow.stream<text, text>("views", {.timestamp_of = time_in_value})
+      .group_by([](const text&) { return text("CZ"); })
+      .windowed(tumbling(1h).grace(0s))
+      .count({.name = "s"})
+      .to_stream()
+      .map([](const windowed<text>& key, std::int64_t views) { return std::pair(key.key, std::to_string(views)); })
+      .to("out");
+  return flow;
+}
+
+TEST_F(RunningEdition, ATimeFromTheFutureIsAReadErrorThatCanBeSkipped) {
+  const text now = std::to_string(hour_ms_);
+  cluster_.write("views", {{"a", now}, {"a", std::to_string(hour_ms_ + 7'800'000)}, {"a", now}});
+  a_.start(views_by_own_time({.edition = 2027}), cluster_.options());
+  ASSERT_TRUE(cluster_.await([&] { return a_.has_ended(); }));
+  EXPECT_THAT(a_.failure(), HasSubstr("minutes ahead of this machine's clock"));
+
+  application_options skipping = cluster_.options();
+  skipping.on_read_error = on_error::skip;
+  cluster_.add_instance().start(views_by_own_time({.edition = 2027}), skipping);
+  EXPECT_TRUE(counts("2"));
+}
+
+TEST_F(RunningEdition, AResultThatTheBrokersRefuseStopsAtOnceWithItsOwnReason) {
+  for (int i = 0; i < 300; ++i) cluster_.send("views", {"a", std::to_string(hour_ms_ + (i == 50 ? 7'800'000 : 0))});
+  cluster_.flush();
+  builder flow({.edition = 2027, .refuse_future_times = false});
+  flow.stream<text, text>("views", {.timestamp_of = time_in_value}).to("out");
+  // Small batches follow the refused one at once.
+  a_.start(flow, cluster_.options({{"producer.batch.size", "200"}}));
+  ASSERT_TRUE(cluster_.await([&] { return a_.has_ended(); }));
+  EXPECT_THAT(a_.failure(), HasSubstr("raise the topic's message.timestamp.after.max.ms"));
+  EXPECT_FALSE(a_.has_warned("resume at their last commit"));
+}
+
+/// The rows come without keys, as from a file. Each is a user's initial and a country.
+builder views_with_rows_of_stream(int repartitions) {
+  builder flow({.edition = 2027});
+  auto rows = flow.stream<text, text>("rows");
+  for (int i = 0; i < repartitions; ++i)
+    rows = rows.select_key([](const text& row) { return row.substr(0, 1); }).repartition();
+  flow.stream<text, text>("visits")
+      .select_key([](const text& user) { return user; })
+      .left_join(rows.to_table({.name = "rows"}), [](const text&, const text* row) { return row ? *row : "none"; })
+      .to("out");
+  return flow;
+}
+
+class SnapshotOfStream : public RunningEdition, public ::testing::WithParamInterface<int> {};
+
+TEST_P(SnapshotOfStream, IsLoadedFirstAtEveryStartAndKeepsTheOrderOfTime) {
+  for (const char* topic : {"rows", "visits"}) cluster_.create(topic, 2);
+  std::map<text, text> expected;
+  for (const text user : {"a", "b"}) {
+    const std::int64_t now_ms = cluster_.wall_ms();
+    cluster_.send("visits", {"", user, now_ms - 900});
+    // Without a repartition, a key's rows must be in its partition.
+    const auto partition = [&](int number) {
+      return GetParam() == 0 ? partition_of_key(as_bytes(user), 2) : partition_id(number);
+    };
+    for (int i = 0; i < 100; ++i) cluster_.send("rows", {user, user + "-old", now_ms - 800 + i}, partition(1));
+    cluster_.send("rows", {user, user + "-new", now_ms - 600}, partition(0));
+    cluster_.flush();
+    expected[user] = user + "-new";
+    a_.start(views_with_rows_of_stream(GetParam()), cluster_.options());
+    ASSERT_TRUE(cluster_.await([&] { return cluster_.read_table("out").contains(user); }));
+    EXPECT_EQ(cluster_.read_table("out"), expected);
+    ASSERT_EQ(cluster_.close(a_), "");
+  }
+}
+
+INSTANTIATE_TEST_SUITE_P(Repartitions, SnapshotOfStream, ::testing::Values(0, 1, 2));
+
+TEST_F(RunningEdition, RecordsThatWaitForAWatermarkCountAsLag) {
+  cluster_.create("rows", 2);
+  for (int i = 0; i < 5; ++i) cluster_.send("rows", {"a", std::to_string(i)}, partition_id(0));
+  cluster_.flush();
+  builder flow({.edition = 2027});
+  flow.stream<text, text>("rows").repartition().group_by_key().reduce(take_right).to_stream().to("out");
+  a_.start(flow, cluster_.options());
+  ASSERT_TRUE(cluster_.await([&] { return cluster_.is_committed("rows"); }));
+  // The empty partition isn't idle yet.
+  cluster_.live(4s);
+  ASSERT_THAT(cluster_.read("out"), IsEmpty());
+  EXPECT_GE(a_.app().metrics().lag(), 5);
+  EXPECT_TRUE(cluster_.await([&] { return cluster_.read("out").size() == 5 && a_.app().metrics().lag() < 5; }));
+}
+
+TEST_F(RunningEdition, AddedPartitionsMoveNoKeyOfAStoreBehindAChangeOfTheKey) {
+  cluster_.send("views", {"a", std::to_string(hour_ms_)});
+  cluster_.flush();
+  const client::properties prompt{{"metadata.max.age.ms", "1000"}};
+  a_.start(views_by_own_time({.edition = 2027}), cluster_.options(prompt));
+  ASSERT_TRUE(counts("1"));
+  for (const std::int32_t total : {2, 3}) {
+    const bool is_stopped = total == 3;
+    if (is_stopped) ASSERT_EQ(cluster_.close(a_), "");
+    cluster_.get(cluster_.admin().create_partitions({{"views", {.total = total}}}));
+    cluster_.send("views", {"a", std::to_string(hour_ms_)}, partition_id(total - 1));
+    cluster_.flush();
+    if (is_stopped) a_.start(views_by_own_time({.edition = 2027}), cluster_.options(prompt));
+    ASSERT_TRUE(counts(std::to_string(total)));
+  }
 }
 
 TEST_F(RunningEdition, TheProgramsGuaranteeWins) {

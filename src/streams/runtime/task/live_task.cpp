@@ -19,6 +19,9 @@ namespace {
 /// In a backlog, the watermarks move this often, so that the stores can expire their rows.
 constexpr std::uint64_t records_per_watermark = 4'096;
 
+/// The brokers' default of `message.timestamp.after.max.ms`, so they take the results of every accepted record.
+constexpr std::int64_t future_time_max_ms = 3'600'000;
+
 /// Retention would delete the change of an open window with an old event time at once. So its record gets the wall
 /// clock's time, and this header has the row's (int64).
 constexpr std::string_view row_time_header = "moldau.time";
@@ -133,7 +136,7 @@ void live_task::add_input(const topic_partition& partition, const client::commit
   offset_metadata times = read_offset_metadata(start.metadata);
   if (order_) order_->add_input(queues_.at(partition), times.operators);
   const auto unlimited_time = times.operators.extract(partition_time_key());
-  queues_.at(partition).placement.emplace(with_, id(), *core_->find_input(topic), times.formats, formats_);
+  queues_.at(partition).placement.emplace(with_, *core_, *core_->find_input(topic), times.formats, formats_);
   const key_check& keys = queues_.at(partition).keys.emplace(with_.plan.parts(), *core_, *core_->find_input(topic),
                                                              has_sibling_tasks(), with_.held->keys());
   if (const auto split = keys.find_refusal(times.formats)) core_->fail({errc::invalid_record, split->message});
@@ -377,6 +380,7 @@ void live_task::commit_all_partitions() {
 void live_task::tick_watermarks(rt::time_point now) {
   if (core_->has_released_records() && !failure()) follow_watermarks();
   if (!watermarks_ || failure()) return;
+  order_->note_ended_snapshots();
   const auto has_no_due_record = [](const auto& each) {
     const task_queue& queue = each.second;
     return queue.progress->waiting_since_ms || (queue.buffered() == 0 && queue.is_at_end());
@@ -433,9 +437,17 @@ std::int64_t live_task::saved_offset_sum() const {
   return sum;
 }
 
-task_metrics live_task::metrics() const {
+task_metrics live_task::metrics() {
   task_metrics out{.uncommitted_bytes = uncommitted_bytes()};
   for (const auto& [partition, queue] : queues_) out.inputs.push_back({partition, queue.lag()});
+  for (const auto& [name, log] : logs_) {
+    const auto* const waiting = dynamic_cast<const waiting_records*>(core_->find_store(name));
+    if (waiting == nullptr || queues_.empty()) continue;
+    // A step's own store has records of any input, and counts for the first.
+    const auto own = std::ranges::find(queues_, waiting, [](const auto& each) { return each.second.order->sorted; });
+    out.inputs.at(own == queues_.end() ? 0 : static_cast<std::size_t>(std::distance(queues_.begin(), own))).lag +=
+        waiting->size();
+  }
   for (const auto& [name, rows] : rows_) {
     const row_totals totals = rows->totals();
     out.stores.push_back({.name = name, .rows = totals.rows, .size_bytes = totals.bytes});
@@ -630,6 +642,10 @@ on_error live_task::decide(const failed_record& record) {
         policy_name(record.at));
   }
   return decided;
+}
+
+std::int64_t live_task::time_max_ms() const {
+  return with_.plan.parts().refuses_future_times ? wall_clock_ms() + future_time_max_ms : plausible_time_max_ms;
 }
 
 bool live_task::may_skip(failed_step at) const {

@@ -108,7 +108,7 @@ class live_task final : task_surroundings {
   [[nodiscard]] std::int64_t offset_sum() const;
   /// The part of that which outlives this object.
   [[nodiscard]] std::int64_t saved_offset_sum() const;
-  [[nodiscard]] task_metrics metrics() const;
+  [[nodiscard]] task_metrics metrics();
   /// For a query that begins at this time. Warns once if the store keeps only its open windows, and has lost earlier
   /// ones.
   void warn_of_expired_windows(const std::string& store, std::int64_t from_ms);
@@ -153,7 +153,7 @@ class live_task final : task_surroundings {
   }
   [[nodiscard]] join_counts* counts_of_join(const std::string& node) override { return &with_.counts.joins[node]; }
   [[nodiscard]] std::int64_t wall_clock_ms() const override { return with_.home.wall_ms(); }
-  [[nodiscard]] std::int64_t time_max_ms() const override { return plausible_time_max_ms; }
+  [[nodiscard]] std::int64_t time_max_ms() const override;
   [[nodiscard]] record_cache_budget* record_caches() override {
     return with_.record_caches.max_bytes > 0 ? &with_.record_caches : nullptr;
   }
