@@ -30,7 +30,7 @@ namespace moldau::client {
 /// consumer is subscribed to it is read from its start, but with `none`. `auto.offset.reset`
 enum class offset_reset : std::uint8_t {
   earliest,
-  latest,       ///< A partition or topic that is added during a subscription is still read from its start.
+  latest,       ///< A partition or topic that is created during a subscription is read from its start, or warned of.
   none,         ///< `poll` fails with `errc::offset_out_of_range`.
   by_duration,  ///< What isn't older than `consumer_options::offset_reset_duration_ms` (KIP-1106).
 };
@@ -296,8 +296,8 @@ class consumer {
   MOLDAU_API async<void> pause(std::vector<topic_partition> partitions);
   MOLDAU_API async<void> resume(std::vector<topic_partition> partitions);
   [[nodiscard]] MOLDAU_API async<std::vector<topic_partition>> paused();
-  /// The offset of the next record that `poll` will bring. Errors: `timed_out` where it couldn't be found out within
-  /// `client.api_timeout_ms`.
+  /// The offset of the next record that `poll` will bring. Errors: `timed_out` after `client.api_timeout_ms`, and
+  /// `invalid_argument` if the partition isn't assigned, or the listener has yet to learn that it was lost.
   MOLDAU_API async<moldau::offset> position(topic_partition partition);
   /// How far the position is behind the end that this consumer may read up to, by the last fetch; nothing before one.
   MOLDAU_API async<std::optional<std::int64_t>> current_lag(topic_partition partition);
