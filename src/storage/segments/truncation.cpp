@@ -18,7 +18,7 @@ namespace {
 result<void> cut_segment(rt::file_system& files, segment& in, offset end) {
   MOLDAU_TRY_ASSIGN(const auto file, in.log_file.open(files, in.path(names::log), rt::open_mode::write));
   MOLDAU_TRY_ASSIGN(const std::uint64_t size, file->size());
-  // A segment that is emptied isn't read: it may be damaged.
+  // A segment that is emptied isn't read, nor are its indexes: they may be damaged.
   std::optional<batch_info> beyond = batch_info{.base = in.base, .last = in.base};
   if (end > in.base) {
     MOLDAU_TRY_ASSIGN(const offset_position floor, sealed_floor(files, in, access::blocking, end - 1, size));
@@ -27,6 +27,7 @@ result<void> cut_segment(rt::file_system& files, segment& in, offset end) {
   if (!beyond) return {};
   MOLDAU_TRY(file->truncate(beyond->position));
   MOLDAU_TRY(file->sync_data());
+  if (end <= in.base) return write_indexes(files, in, {});
 
   MOLDAU_TRY_ASSIGN(const auto offsets, read_index_file(files, in.path(names::offset_index), offset_index::entry_size));
   MOLDAU_TRY_ASSIGN(const auto times, read_index_file(files, in.path(names::time_index), time_index::entry_size));

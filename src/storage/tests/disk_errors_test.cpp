@@ -106,6 +106,18 @@ TEST_F(FailedRead, IsDiscardedWithItsSegmentWithoutAnotherRead) {
   EXPECT_FALSE(at(0).is_damaged());
 }
 
+TEST_F(FailedRead, OfAnIndexIsDiscardedWithItsSegmentToo) {
+  append(0, std::string(20'000, 'y'));
+  roll_first_log();
+  const std::string index = first_segment(0).substr(0, first_segment(0).rfind('.')) + ".index";
+  host.disk().set_unreadable({{.path_prefix = index, .from = 0, .to = 4096}});
+  ASSERT_FALSE(
+      simulator.run(host, at(0).read({.from = offset(1), .upper_bound = offset(2), .may_hold_memory = false})));
+  ASSERT_TRUE(simulator.run(host, at(0).discard_damaged()));
+  EXPECT_EQ(at(0).log_end(), offset(0));
+  EXPECT_FALSE(has_failed);
+}
+
 TEST_F(FailedRead, OfAThirdLogFailsTheDirectory) {
   for (const int p : {1, 2}) append(p, "record");
   host.disk().set_unreadable({{.path_prefix = "/data/t-", .path_suffix = ".log"}});
