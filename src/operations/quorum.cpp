@@ -10,13 +10,20 @@ namespace {
 
 /// Replicas fetch twice a second.
 constexpr std::int64_t replica_silence_max_ms = 3'000;
+/// A voter confirms records only after its sync, which takes seconds on an overloaded disk.
+constexpr std::int64_t voter_lag_max_ms = 10'000;
 
 /// The times are of the leader's clock, and its own entry has the present.
-bool is_recent(const client::described_quorum& quorum, std::int64_t at_ms) {
+bool is_recent(const client::described_quorum& quorum, std::int64_t at_ms,
+               std::int64_t age_max_ms = replica_silence_max_ms) {
   std::int64_t now_ms = -1;
   for (const client::quorum_replica& voter : quorum.voters) now_ms = std::max(now_ms, voter.last_fetch_ms);
   // Kafka before 3.3 tells no times.
-  return now_ms < 0 || (at_ms >= 0 && now_ms - at_ms <= replica_silence_max_ms);
+  return now_ms < 0 || (at_ms >= 0 && now_ms - at_ms <= age_max_ms);
+}
+
+bool is_caught_up(const client::described_quorum& quorum, const client::quorum_replica& voter) {
+  return is_recent(quorum, voter.last_fetch_ms) && is_recent(quorum, voter.last_caught_up_ms, voter_lag_max_ms);
 }
 
 /// Whether the node has fetched with another directory since. Its last fetch as a voter may still be recent.
@@ -40,7 +47,7 @@ bool is_running(const client::described_quorum& quorum, const client::quorum_rep
 }
 
 bool can_vote(const client::described_quorum& quorum, const client::quorum_replica& voter) {
-  return is_recent(quorum, voter.last_caught_up_ms) && !is_replaced(quorum, voter);
+  return is_caught_up(quorum, voter) && !is_replaced(quorum, voter);
 }
 
 std::vector<broker_id> running_voters(const client::described_quorum& quorum) {
@@ -61,7 +68,7 @@ std::vector<std::string> quorum_problems(const client::described_quorum& quorum)
                       voter.id.value()));
     } else if (!is_running(quorum, voter)) {
       out.push_back(fmt::format("voter {} is down or cut off from the leader", voter.id.value()));
-    } else if (!is_recent(quorum, voter.last_caught_up_ms)) {
+    } else if (!is_caught_up(quorum, voter)) {
       out.push_back(fmt::format("voter {} is still catching up with the metadata log", voter.id.value()));
     }
   }

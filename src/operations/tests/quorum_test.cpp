@@ -29,5 +29,17 @@ TEST(QuorumProblems, IgnoreAnEarlierObserverEntryOfAVoter) {
   EXPECT_EQ(spare_voters(quorum), 1);
 }
 
+TEST(QuorumProblems, AllowARunningVoterTheTimeOfASlowSync) {
+  client::described_quorum quorum{.leader = broker_id(1),
+                                  .voters = {fetched_at(1, 20'000), fetched_at(2, 19'900), fetched_at(3, 19'000)}};
+  quorum.voters.back().last_caught_up_ms = 15'000;
+  EXPECT_TRUE(quorum_problems(quorum).empty());
+  EXPECT_EQ(spare_voters(quorum), 1);
+  quorum.voters.back().last_caught_up_ms = 5'000;
+  EXPECT_EQ(quorum_problems(quorum).size(), 1U);
+  quorum.voters.back() = fetched_at(3, 15'000);
+  EXPECT_EQ(spare_voters(quorum), 0);
+}
+
 }  // namespace
 }  // namespace moldau::operations
