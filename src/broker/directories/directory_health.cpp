@@ -102,7 +102,8 @@ void directory_health::check_overload(std::size_t directory) {
   }
   const bool was_overloaded = load.is_overloaded();
   const storage::directory_load& totals = logs_->load_of(directory);
-  load.check(totals.waiting_writers, totals.waits);
+  const rt::time_point now = world_.now();
+  load.check(totals.waiting_writers, totals.waits, now - logs_->oldest_sync_start(directory).value_or(now));
   if (load.is_overloaded() && !was_overloaded) node_.log().warn("{}", describe_overload(directory));
   if (!load.is_overloaded() && was_overloaded) {
     node_.log().warn("the disk of {} keeps up with its writers again", usable()[directory]);

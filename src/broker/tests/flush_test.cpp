@@ -1,8 +1,10 @@
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <chrono>
 #include <string_view>
 
+#include "broker/directories/directory_health.hpp"
 #include "broker/tests/broker_fixture.hpp"
 #include "wire/protocol/list_offsets_request.hpp"
 #include "wire/protocol/list_offsets_response.hpp"
@@ -39,6 +41,22 @@ TEST_F(FlushTest, FlushSettingsMakeEveryAcknowledgementWaitForTheSync) {
     EXPECT_TRUE(waits_for_sync(topic, -1)) << topic;
   }
   EXPECT_FALSE(waits_for_sync("plain", 1));
+}
+
+TEST_F(FlushTest, ReportsADiskWhoseSyncsKeepWritersWaitingBelowTheLimit) {
+  start();
+  create_used_topic("orders");
+  const auto is_reported = [&] {
+    return std::ranges::any_of(node_->directories().status(0).warnings,
+                               [](const std::string& one) { return one.contains("too slow for its load"); });
+  };
+  slow_down_syncs();
+  for (int i = 0; i < 2; ++i) EXPECT_TRUE(waits_for_sync("orders", -1));
+  EXPECT_FALSE(is_reported());
+  for (int i = 0; i < 12; ++i) EXPECT_TRUE(waits_for_sync("orders", -1));
+  EXPECT_TRUE(is_reported());
+  world_.run_for(std::chrono::seconds(12));
+  EXPECT_FALSE(is_reported());
 }
 
 TEST_F(FlushTest, FlushMessagesBoundsTheAcknowledgedRecordsThatAreNotSynced) {
