@@ -142,6 +142,14 @@ bool leadership::is_caught_up(const follower& one, offset log_end, rt::time_poin
   return one.end == log_end || (one.caught_up && now - *one.caught_up <= options_.lag_max);
 }
 
+bool leadership::has_follower_falling_behind(offset log_end, rt::time_point now) const {
+  const rt::time_point since = now - options_.lag_max / 3;
+  return std::ranges::any_of(followers_, [&](const follower& one) {
+    return state_.is_in_sync(one.id) && one.end != log_end && one.caught_up && *one.caught_up < since &&
+           one.last_fetch >= since;
+  });
+}
+
 bool leadership::may_join(const follower& one, const broker_lookup& brokers) {
   const auto registered = brokers(one.id);
   return registered && (one.broker_epoch < 0 || *registered == one.broker_epoch);

@@ -156,6 +156,8 @@ class leadership {
   /// The set without those that lag behind, if there are any; nothing while another change is open.
   [[nodiscard]] std::optional<std::vector<isr_proposal::member>> without_laggards(offset log_end,
                                                                                   rt::time_point now) const;
+  /// Whether an in-sync follower keeps fetching, but has used up a third of the time that it may lag.
+  [[nodiscard]] bool has_follower_falling_behind(offset log_end, rt::time_point now) const;
   /// The proposal is on its way: until it is decided, the members of both sets count.
   void propose(const std::vector<isr_proposal::member>& in_sync);
   /// Errors that only newer metadata can clear up keep both sets counting until it comes.

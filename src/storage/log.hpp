@@ -259,6 +259,8 @@ class log final {
   [[nodiscard]] bool must_wait_for_disk(std::size_t bytes) const {
     return sync_.limit().must_wait(writer_.unsynced_bytes() + bytes);
   }
+  /// Whether it has so few unsynced bytes that the limit doesn't count them.
+  [[nodiscard]] bool is_quiet() const { return writer_.unsynced_bytes() <= unsynced_limit::free_bytes_per_log; }
   /// Shared with the other logs of this core and directory. It outlives the log.
   [[nodiscard]] unsynced_limit& limit() const { return sync_.limit(); }
 

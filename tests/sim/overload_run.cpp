@@ -28,7 +28,9 @@ using namespace std::chrono_literals;
 
 constexpr std::size_t overload_nodes = 3;
 constexpr std::uint64_t overload_factor = 3;
-constexpr auto overload_time = 12s;
+constexpr auto short_overload_time = 12s;
+/// Longer than `replica.lag.time.max.ms`.
+constexpr auto long_overload_time = 45s;
 /// The time that a disk would need for its unsynced bytes. With `log.flush.ack=false` the limit is twice as high.
 constexpr auto synced_backlog_max = 2500ms;
 constexpr auto unsynced_backlog_max = 3500ms;
@@ -41,6 +43,7 @@ class overload_run {
       : world_(world),
         are_acks_synced_(world.seed() % 4 != 3),
         acks_(std::array<std::int16_t, 3>{-1, 1, 0}.at(are_acks_synced_ ? world.seed() % 4 : world.seed() / 4 % 3)),
+        overload_time_(world.seed() % 5 == 1 ? long_overload_time : short_overload_time),
         bandwidth_(world.random().between(4'000'000, 5'000'000)),
         brokers_(world, overload_nodes, draw_properties(), found_),
         operator_(world, brokers_, found_) {}
@@ -96,7 +99,9 @@ class overload_run {
     wire::batch_builder builder;
     wire::codec_context codecs;
     builder.begin({});
-    const std::string value(world_.random().between(200'000, 400'000), 'v');
+    // With librdkafka's batch size, a producer's turn is as large as a follower's.
+    const bool is_large = overload_time_ == long_overload_time;
+    const std::string value(is_large ? 950'000 : world_.random().between(200'000, 400'000), 'v');
     if (!builder.append(own.wall_ms(), std::nullopt, as_bytes(value))) co_return found_.fail("a batch is too large");
     const shared_bytes batch = *builder.finish(codecs);
     wire::protocol::produce_request request;
@@ -114,6 +119,7 @@ class overload_run {
         const auto got = co_await link.receive<wire::protocol::produce_response>(version);
         const errc code = got ? got->message.responses.at(0).partition_responses.at(0).error_code : got.error().code;
         if (code != errc::none) done = fail(code);
+        if (done) check_acknowledged(leader, got->message.responses.at(0).partition_responses.at(0));
         continue;
       }
       const rt::time_point next = own.now() + interval;
@@ -124,6 +130,14 @@ class overload_run {
     }
     if (!done) found_.fail(fmt::format("a write to {} has failed: {}", topic, name(done.error().code)));
     ++ended_writers_;
+  }
+
+  /// Counts the acknowledged records that a change of leader would lose.
+  void check_acknowledged(std::size_t leader,
+                          const wire::protocol::produce_response::partition_produce_response& response) {
+    const replica::partition* replica = brokers_.find_replica(leader, flooded_topic(leader), partition_id(0));
+    ++flood_acknowledgements_;
+    early_acknowledgements_ += replica == nullptr || replica->high_watermark() <= response.base_offset;
   }
 
   rt::task<void> write_quietly() {
@@ -148,6 +162,14 @@ class overload_run {
     }
   }
 
+  void check_followers() {
+    for (std::size_t leader = 0; leader < overload_nodes; ++leader) {
+      const replica::partition* replica = brokers_.find_replica(leader, flooded_topic(leader), partition_id(0));
+      if (replica != nullptr && replica->state().in_sync.size() == overload_nodes) continue;
+      found_.fail(fmt::format("a follower of {} is out of sync, with acks={}", flooded_topic(leader), acks_));
+    }
+  }
+
   [[nodiscard]] std::size_t count_reporting_nodes() {
     std::size_t out = 0;
     for (std::size_t node = 0; node < overload_nodes; ++node) {
@@ -164,14 +186,22 @@ class overload_run {
       operator_.host().spawn(flood(node));
     }
     operator_.host().spawn(write_quietly());
-    brokers_.set_watcher([this] { check_backlogs(); });
-    brokers_.live(overload_time);
+    brokers_.set_watcher([this] {
+      check_backlogs();
+      check_followers();
+    });
+    brokers_.live(overload_time_);
     brokers_.set_watcher(nullptr);
     if (!found_.passed()) return;
     for (std::size_t node = 0; node < overload_nodes; ++node) {
       const double use = static_cast<double>(disk(node).completed_bytes()) /
-                         static_cast<double>(bandwidth_ * static_cast<std::uint64_t>(overload_time.count()));
+                         static_cast<double>(bandwidth_ * static_cast<std::uint64_t>(overload_time_.count()));
       if (use < disk_use_min) found_.fail(fmt::format("node {} uses only {:.2f} of its disk", node + 1, use));
+    }
+    // The records of the first moments are acknowledged before the overload shows.
+    if (overload_time_ == long_overload_time && 4 * early_acknowledgements_ > flood_acknowledgements_) {
+      found_.fail(fmt::format("{} of {} records were acknowledged before the followers had them",
+                              early_acknowledgements_, flood_acknowledgements_));
     }
     if (count_reporting_nodes() != overload_nodes) found_.fail("not every node reports its overloaded disk");
   }
@@ -202,6 +232,7 @@ class overload_run {
   testing::sim::simulator& world_;
   const bool are_acks_synced_;
   const std::int16_t acks_;
+  const std::chrono::seconds overload_time_;
   /// Bytes a second.
   const std::uint64_t bandwidth_;
   verdict found_;
@@ -211,6 +242,8 @@ class overload_run {
   std::size_t ended_writers_ = 0;
   std::array<std::int64_t, overload_nodes> sent_records_{};
   std::uint64_t sent_bytes_ = 0;
+  std::size_t flood_acknowledgements_ = 0;
+  std::size_t early_acknowledgements_ = 0;
   std::size_t quiet_records_ = 0;
 };
 

@@ -47,6 +47,9 @@ constexpr std::int16_t produce_new_protocol_since = 12;
 /// Of all batches together so many bad records are named: to name one takes fifty times what the record takes.
 constexpr std::size_t bad_records_max = 10'000;
 
+/// The longest that an overloaded partition delays the acknowledgement of `acks=1` for its followers.
+constexpr rt::duration overload_commit_wait_max = std::chrono::seconds(10);
+
 /// A batch that is a smaller part of its request than this doesn't keep it in memory.
 constexpr std::size_t whole_request_share = 2;
 
@@ -106,6 +109,19 @@ result<void> check_mirror_fence(shard& there, const replica::partition& partitio
 
 error stalled_disk_error() {
   return {errc::kafka_storage_error, "The partition's disk doesn't respond."};
+}
+
+/// Runs on the entries' core. Overloaded disks don't give followers the share that they need, so the producers wait
+/// before they have pushed them out of the in-sync replicas. The wait also ends if the follower leaves, or stops
+/// fetching, as it would if the waiting requests had taken its memory.
+rt::task<void> await_followers(shard& there, const pooled_vector<entry*>& entries) {
+  constexpr auto check_interval = std::chrono::milliseconds(50);
+  const auto has_lagging_follower = [&](const entry* e) {
+    const replica::partition* partition = there.find_partition(e->id);
+    return partition != nullptr && partition->leads() &&
+           partition->followers().has_follower_falling_behind(partition->log().log_end(), there.world().now());
+  };
+  while (std::ranges::any_of(entries, has_lagging_follower)) co_await there.world().sleep_for(check_interval);
 }
 
 /// Runs on the entries' core, and waits for one turn at each disk that has too many unsynced bytes. The request keeps
@@ -504,6 +520,7 @@ rt::task<void> produce_call::append_on(unsigned core, pooled_vector<entry*> entr
       offset end;
       leader_epoch epoch;
       disk_monitor::pending_write space;
+      bool adds_to_overload = false;
     };
     pooled_vector<appended> waiting;
     waiting.reserve(entries.size());
@@ -531,10 +548,11 @@ rt::task<void> produce_call::append_on(unsigned core, pooled_vector<entry*> entr
       e->answer->base_offset = info->first_offset;
       e->answer->log_append_time_ms = info->log_append_time_ms;
       e->answer->log_start_offset = partition->log_start();
-      waiting.push_back(
-          {e, replica::partition::use(*partition), info->last_offset + 1, partition->epoch(), *std::move(space)});
+      waiting.push_back({e, replica::partition::use(*partition), info->last_offset + 1, partition->epoch(),
+                         *std::move(space), needs_turns && !partition->log().is_quiet()});
     };
     if (needs_turns) {
+      co_await await_followers(there, entries);
       co_await await_disk_turns(there, entries);
       const auto has_failed = [](const entry* e) { return e->failure.code != errc::none; };
       std::erase_if(entries, has_failed);
@@ -552,15 +570,23 @@ rt::task<void> produce_call::append_on(unsigned core, pooled_vector<entry*> entr
         shard_.world().post([this] { note_queued(); });
       }
     }
-    const rt::time_point deadline = there.world().now() + std::chrono::milliseconds(std::max(message_.timeout_ms, 0));
+    const rt::duration timeout = std::chrono::milliseconds(std::max(message_.timeout_ms, 0));
+    const rt::time_point deadline = there.world().now() + timeout;
+    const rt::time_point overload_deadline = there.world().now() + std::min(timeout / 3, overload_commit_wait_max);
     // With acks=0 nobody is told, but the request holds its memory until its bytes have left it: a producer that is
     // faster than the disk has to wait.
     for (appended& a : waiting) {
       // With a single replica, Kafka's end offset includes every acknowledged record, and programs rely on that.
       const bool awaits_commit =
           message_.acks == acks_all || (message_.acks == 1 && a.partition->state().replicas.size() == 1);
-      auto done = awaits_commit ? co_await a.partition->await_committed(a.end, a.epoch, deadline)
-                                : co_await a.partition->await_written(a.end);
+      result<void> done;
+      if (!awaits_commit && message_.acks == 1 && a.adds_to_overload && !a.partition->is_under_min_in_sync()) {
+        // The followers are seconds behind, so even a planned change of leader would lose these records.
+        done = co_await a.partition->await_committed(a.end, a.epoch, overload_deadline);
+        if (!done && done.error().code == errc::request_timed_out) done = {};
+      }
+      if (done && awaits_commit) done = co_await a.partition->await_committed(a.end, a.epoch, deadline);
+      if (done && !awaits_commit) done = co_await a.partition->await_written(a.end);
       storage::log& log = a.partition->log();
       if (done && a.end > log.synced_end() && is_flush_due(there.find_topic(a.of->id.topic), log, a.end)) {
         done = co_await log.await_synced(a.end);
