@@ -82,6 +82,13 @@ enum class comparison_kind : std::uint8_t {
   not_equal = 5,
 };
 
+/// The numbering of tied rows, as by the window function of that name.
+enum class rank_kind : std::uint8_t {
+  row_number = 0,
+  rank = 1,
+  dense_rank = 2,
+};
+
 struct node {
   node_kind kind = node_kind::input;
   /// Earlier nodes.
@@ -112,6 +119,7 @@ struct node {
   std::vector<sort_column> order = {};
   std::int64_t offset = 0;
   std::int64_t limit = 0;
+  rank_kind rank = rank_kind::row_number;
   comparison_kind comparison = comparison_kind::less;
 };
 

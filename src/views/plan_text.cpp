@@ -14,7 +14,7 @@ NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(sort_column, column, is_descending, has_nulls
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(aggregate_call, kind, argument, is_distinct, order, scale)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(node, kind, inputs, types, is_append_only, key_count, source, sql, picked, calls,
                                    has_empty_group, join, matches_null, is_lookup, remembers_matches, order, offset,
-                                   limit, comparison)
+                                   limit, rank, comparison)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(view_input, request, mode, columns)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(view_column, name, type)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(plan, inputs, columns, key, key_columns, uses_clock, is_stateless, order, time_zone,

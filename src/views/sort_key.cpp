@@ -89,8 +89,11 @@ void append_sorted_payload(std::string& key, std::string_view payload) {
 }
 
 std::string_view sorted_payload(std::string_view entry) {
-  const std::size_t end = entry.size() - sizeof(std::uint32_t);
-  return entry.substr(0, end).substr(sql::read_fixed_cell<std::uint32_t>(entry.substr(end)));
+  return entry.substr(0, entry.size() - sizeof(std::uint32_t)).substr(sort_key_of(entry).size());
+}
+
+std::string_view sort_key_of(std::string_view entry) {
+  return entry.substr(0, sql::read_fixed_cell<std::uint32_t>(entry.substr(entry.size() - sizeof(std::uint32_t))));
 }
 
 }  // namespace moldau::views

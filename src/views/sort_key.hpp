@@ -21,5 +21,6 @@ void append_sort_key(std::string& to, sort_type type, sql::cell_content value, c
 /// Appends the payload to a sort key, so that `sorted_payload` finds it. Payloads order the entries of equal keys.
 void append_sorted_payload(std::string& key, std::string_view payload);
 [[nodiscard]] std::string_view sorted_payload(std::string_view entry);
+[[nodiscard]] std::string_view sort_key_of(std::string_view entry);
 
 }  // namespace moldau::views

@@ -101,6 +101,16 @@ TEST(ViewPlan, SaysWhichStateGrowsForEver) {
   }
 }
 
+TEST(ViewPlan, KeepsALimitedRankWithoutRecomputingItsGroup) {
+  for (const char* const function : {"rank", "dense_rank"}) {
+    const plan planned =
+        plan_query(fmt::format("SELECT a, b FROM e QUALIFY {}() OVER (PARTITION BY a ORDER BY b) = 1", function))
+            .value();
+    EXPECT_THAT(planned.explanation, Contains(HasSubstr("top 1 with ties")));
+    EXPECT_EQ(planned.key, key_kind::row_id);
+  }
+}
+
 TEST(ViewPlan, OnlyAllFieldsOfARecordsKeyAreUnique) {
   memory_topics topics;
   topics.columns.back() = {

@@ -30,6 +30,14 @@ class random_views {
         1 + below(3));
   }
 
+  /// A top N with ties, over rows that only come or that also go.
+  std::string make_ranking_query() {
+    return expand(choose({"SELECT * FROM (<R>) QUALIFY <N> = 1", "SELECT *, <N> AS n FROM (<R>) QUALIFY n <= 3",
+                          "SELECT s, n FROM (SELECT *, <N> AS n FROM (<R>)) WHERE n < 3",
+                          "SELECT * FROM (<R>) ORDER BY <O> LIMIT 2 OFFSET 1"}),
+                  below(2));
+  }
+
   /// Few keys and values, so that rows meet. Some times are late, and some rows are long enough to spread a bag.
   std::vector<memory_record> make_records(std::int64_t clock_us) {
     std::vector<memory_record> records(below(5) == 0 ? below(3) : below(10));
@@ -140,6 +148,11 @@ class random_views {
       case 'O':
         return choose({"t DESC, a, b, s, d, f", "b, s DESC NULLS FIRST, a, d, f, t", "f DESC, d, a, b, s, t",
                        "b - a, a, b, s, d, f, t", "[b, a], s, d, f, t"});
+      case 'N':
+        return choose({"rank()", "dense_rank()"}) + " OVER (" +
+               choose({"PARTITION BY a ORDER BY b DESC", "ORDER BY f NULLS FIRST", "PARTITION BY s ORDER BY a, t",
+                       "PARTITION BY a ORDER BY [b]", "ORDER BY s DESC", "PARTITION BY b"}) +
+               ")";
       default:
         throw std::invalid_argument("an unknown placeholder");
     }

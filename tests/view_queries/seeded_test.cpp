@@ -19,9 +19,10 @@ std::string list_missing(const row_set& wanted, const row_set& found) {
 }
 
 /// The first difference between the seed's view and its ad-hoc query, if there is one.
-std::optional<std::string> find_difference(std::uint64_t seed, std::unique_ptr<memory_state> stored) {
+std::optional<std::string> find_difference(std::uint64_t seed, std::unique_ptr<memory_state> stored,
+                                           std::string (random_views::*make_query)() = &random_views::make_query) {
   random_views random(seed);
-  std::string query = random.make_query();
+  std::string query = (random.*make_query)();
   // To shrink a failure by hand, run a shorter query on the seed's records.
   if (const char* const text = std::getenv("MOLDAU_VIEW_QUERY")) query = text;
   try {
@@ -50,6 +51,12 @@ TEST(SeededViews, EqualTheirQueryAfterEveryStep) {
     if (const auto difference = find_difference(seed, std::make_unique<memory_state>()))
       ADD_FAILURE() << "MOLDAU_VIEW_FIRST_SEED=" << seed << " MOLDAU_VIEW_QUERIES=1: " << *difference;
   }
+}
+
+TEST(SeededViews, EqualTheirRankingAfterEveryStep) {
+  for (std::uint64_t seed = 0; seed < read_setting("MOLDAU_VIEW_QUERIES", 200) / 8; ++seed)
+    EXPECT_EQ(find_difference(seed, std::make_unique<memory_state>(), &random_views::make_ranking_query), std::nullopt)
+        << seed;
 }
 
 TEST(SeededViews, ReadTextAsTimesBesideACorrelatedInequalityInAJoin) {

@@ -1,12 +1,33 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
+#include <array>
+#include <optional>
+#include <utility>
 
 #include "views/errors.hpp"
 #include "views/planner/translator.hpp"
 #include "views/sort_key.hpp"
 
 namespace moldau::views {
+namespace {
+
+/// In the order of `rank_kind`.
+constexpr std::array<std::string_view, 3> rank_functions = {"row_number", "rank", "dense_rank"};
+
+std::optional<rank_kind> find_rank_kind(std::string_view function) {
+  const auto index = std::ranges::find(rank_functions, function) - rank_functions.begin();
+  return index == std::ssize(rank_functions) ? std::nullopt : std::optional(static_cast<rank_kind>(index));
+}
+
+std::string_view describe_growth(const planned_node& top, bool has_groups) {
+  if (!top.grows) return "";
+  if (!top.is_append_only) return "; it grows for ever";
+  if (top.rank != rank_kind::row_number) return "; it grows for ever if new ties or groups keep coming";
+  return has_groups ? "; it grows for ever if new groups keep coming" : "";
+}
+
+}  // namespace
 
 std::vector<order_term> translator::read_order(const syntax_tree& orders) {
   std::vector<order_term> out;
@@ -19,7 +40,8 @@ std::vector<order_term> translator::read_order(const syntax_tree& orders) {
 }
 
 node_id translator::add_top(node_id input, std::span<const syntax_tree> keys, std::span<const order_term> order,
-                            std::int64_t limit, std::int64_t offset) {
+                            std::int64_t limit, std::int64_t offset, rank_kind rank) {
+  const bool has_ties = rank != rank_kind::row_number;
   // The stored row has the input's columns, and then the order's other expressions.
   const std::size_t width = nodes_.width(input);
   std::vector<term> terms = make_terms(keys);
@@ -45,11 +67,10 @@ node_id translator::add_top(node_id input, std::span<const syntax_tree> keys, st
     made.order = columns;
     made.limit = limit;
     made.offset = offset;
-    made.description = fmt::format("top {}: keeps {}{}{}", limit, made.is_append_only ? "these rows" : "every row",
-                                   keys.empty() ? "" : " of each group",
-                                   !made.grows || (keys.empty() && made.is_append_only) ? ""
-                                   : made.is_append_only ? "; it grows for ever if new groups keep coming"
-                                                         : "; it grows for ever");
+    made.rank = rank;
+    made.description = fmt::format("top {}{}: keeps {}{}{}", limit, has_ties ? " with ties" : "",
+                                   made.is_append_only ? "these rows" : "every row",
+                                   keys.empty() ? "" : " of each group", describe_growth(made, !keys.empty()));
     made.is_append_only = made.origin == node_origin::constant;
   } else {
     std::vector<std::string> sorted;
@@ -58,20 +79,20 @@ node_id translator::add_top(node_id input, std::span<const syntax_tree> keys, st
                                    one.has_nulls_first ? "FIRST" : "LAST"));
     }
     const std::string query = fmt::format(
-        "SELECT {}row_number() OVER (PARTITION BY w ORDER BY {}) AS n, w FROM moldau_input_0 i QUALIFY n BETWEEN {} "
-        "AND {}",
-        print_columns("i", types.size()), fmt::join(sorted, ", "), offset + 1, offset + limit);
+        "SELECT {}{}() OVER (PARTITION BY w ORDER BY {}) AS n, w FROM moldau_input_0 i QUALIFY n BETWEEN {} AND {}",
+        print_columns("i", types.size()), rank_functions.at(std::to_underlying(rank)), fmt::join(sorted, ", "),
+        offset + 1, offset + limit);
     id = nodes_.add_recompute({keyed}, keys.size(), query, fmt::format("top {}", limit));
   }
 
   planned_node& made = nodes_[id];
-  made.grows &= !keys.empty();
+  made.grows &= has_ties || !keys.empty();
   made.unique_keys = nodes_[input].unique_keys;
   column_list group;
   for (const syntax_tree& key : keys) {
     if (const auto column = column_index(key)) group.push_back(*column);
   }
-  if (group.size() == keys.size()) {
+  if (!has_ties && group.size() == keys.size()) {
     if (limit > 1) group.push_back(types.size());
     made.unique_keys.insert(made.unique_keys.begin(), std::move(group));
   }
@@ -99,11 +120,12 @@ node_id translator::add_windows(node_id input, std::vector<syntax_tree>& items, 
 
   for (const auto& [item, limit] : limits) {
     syntax_tree ranked = items.at(item);
-    if (!is_window_call(ranked) || text_of(ranked, "function_name") != "row_number") continue;
+    const auto rank = is_window_call(ranked) ? find_rank_kind(text_of(ranked, "function_name")) : std::nullopt;
+    if (!rank) continue;
     // `QUALIFY` repeats a call that the select list has too.
     const auto is_same = [&](const syntax_tree* call) { return *call == ranked; };
     if (!ranked.at("arg_orders").empty() || !std::ranges::all_of(calls, is_same)) continue;
-    const node_id top = add_top(input, partitions_of(ranked), read_order(ranked.at("orders")), limit);
+    const node_id top = add_top(input, partitions_of(ranked), read_order(ranked.at("orders")), limit, 0, *rank);
     for (syntax_tree* const call : calls) replace_call(*call, nodes_.width(input));
     return top;
   }

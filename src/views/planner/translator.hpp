@@ -72,7 +72,7 @@ class translator {
                                                                  std::span<const syntax_tree> calls);
   /// The input's columns, and then each row's number in its group.
   [[nodiscard]] node_id add_top(node_id input, std::span<const syntax_tree> keys, std::span<const order_term> order,
-                                std::int64_t limit, std::int64_t offset = 0);
+                                std::int64_t limit, std::int64_t offset = 0, rank_kind rank = rank_kind::row_number);
   [[nodiscard]] static std::vector<order_term> read_order(const syntax_tree& orders);
 
   // Joins.
