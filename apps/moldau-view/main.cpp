@@ -1,8 +1,10 @@
 // Runs one materialized view for a Connect worker. Standard input is a socket to the worker, with a JSON object on each
 // line: one request comes in, and reports, warnings and a last error go out. The view stops when that input ends.
+// A byte before that end means that the user has paused it.
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include <atomic>
 #include <chrono>
 #include <csignal>
 #include <cstdio>
@@ -78,7 +80,7 @@ result<void> read_clients(const json& request, views::durable_options& to) {
   return {};
 }
 
-result<void> run_request(const json& request, const std::stop_token& stop) {
+result<void> run_request(const json& request, const std::stop_token& stop, const std::atomic<bool>& is_paused) {
   const connect::settings config({}, request.at("config"));
   const auto text = [&](std::string_view name) { return std::string(connect::detail::trim(config.text(name))); };
   const auto size = [&](std::string_view name) { return static_cast<std::size_t>(config.integer(name)); };
@@ -111,7 +113,8 @@ result<void> run_request(const json& request, const std::stop_token& stop) {
                             {"skipped", report.records_skipped},
                             {"commits", report.commits}});
           },
-      .warn = send_warning};
+      .warn = send_warning,
+      .is_paused = [&is_paused] { return is_paused.load(); }};
   MOLDAU_TRY(read_clients(request, options));
   return views::run_durable_view(options);
 }
@@ -126,16 +129,20 @@ int run_view_process() {
   // The worker gets a terminal's Ctrl-C too, and then stops the view.
   std::signal(SIGINT, SIG_IGN);
   std::stop_source stop;
-  std::thread([&stop] {
+  std::atomic<bool> is_paused = false;
+  std::thread([&stop, &is_paused] {
     char unused = 0;
-    while (::read(STDIN_FILENO, &unused, 1) < 0 && errno == EINTR) {
-    }
+    ssize_t size = 0;
+    do {
+      size = ::read(STDIN_FILENO, &unused, 1);
+    } while (size < 0 && errno == EINTR);
+    is_paused = size > 0;
     stop.request_stop();
     std::promise<void> never;
     never.get_future().wait_for(stop_timeout);
     std::_Exit(1);
   }).detach();
-  const result<void> done = run_request(json::parse(line), stop.get_token());
+  const result<void> done = run_request(json::parse(line), stop.get_token(), is_paused);
   if (!done) send_to_worker({{"code", done.error().code}, {"error", done.error().message}});
   // The watching thread still runs.
   std::_Exit(done ? 0 : 1);

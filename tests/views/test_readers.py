@@ -1,5 +1,7 @@
 """Queries, other views and the SQL sink get a view's rows with their types."""
 
+import os
+import signal
 import sqlite3
 from contextlib import closing
 from decimal import Decimal
@@ -7,8 +9,9 @@ from decimal import Decimal
 from confluent_kafka.schema_registry import SchemaRegistryClient
 from confluent_kafka.schema_registry.avro import AvroSerializer
 from confluent_kafka.serialization import MessageField, SerializationContext
-from view_cases import ViewTest, row, tombstone
+from view_cases import ViewTest, row, state_topic, tombstone
 
+from testbed.process import child_processes
 from testbed.waiting import poll, wait_until
 
 TYPED = """
@@ -100,3 +103,34 @@ class Readers(ViewTest):
         self.expect("upper", [(3,)])
         self.assertEqual(self.rows("SELECT upper.n, lower.n AS m FROM upper, lower"), [(3, 3)])
         wait_until("the status is clear", lambda: not self.shown("upper")["message"])
+
+    def test_a_paused_view_and_those_that_depend_on_it_say_so(self):
+        self.send("sales", [row(n=1)])
+        self.create("sold", "SELECT sum(n) AS n FROM sales")
+        self.create("doubled", "SELECT 2 * sum(n) AS n FROM sold")
+        self.pause("sold")
+        self.assertIn("'sold' isn't up to date, because it is paused", self.sql("FROM sold")[1])
+        cause = "depends on the view 'sold', which is paused"
+        self.assertIn(cause, self.sql("FROM doubled")[1])
+        wait_until("the status says so", lambda: cause in self.shown("doubled")["message"])
+        self.resume("sold")
+        self.send("sales", [row(n=2)])
+        self.expect("doubled", [(6,)])
+        wait_until("the warning ends", lambda: self.sql("--output", "csv", "FROM doubled") == ("n\n6\n", ""))
+
+    def test_a_view_without_heartbeats_says_so_until_it_runs_again(self):
+        self.send("pings", [row(n=1)])
+        others = set(child_processes(self.worker.pid))
+        self.create("pinged", "SELECT count(*) AS n FROM pings")
+        process, = set(child_processes(self.worker.pid)) - others
+        os.kill(process, signal.SIGSTOP)
+        try:
+            self.assertEqual(self.sql("--output", "csv", "FROM pinged"), ("n\n1\n", ""))
+            # The last heartbeat, as it looks after a long stall.
+            self.send(state_topic("pinged"), [{"key": "status", "value": "", "partition": 2,
+                                               "headers": {"moldau.current": "1700000000000"}}])
+            self.assertRegex(self.sql("FROM pinged")[1],
+                             "'pinged' isn't up to date, because it is stalled.*caught up at 2023-11-14 22:13:20 UTC")
+        finally:
+            os.kill(process, signal.SIGCONT)
+        wait_until("a heartbeat ends the warning", lambda: self.sql("FROM pinged")[1] == "")

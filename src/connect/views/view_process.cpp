@@ -74,7 +74,8 @@ std::optional<std::vector<std::string>> view_process::read_lines(int timeout_ms)
   return lines;
 }
 
-void view_process::request_stop() const {
+void view_process::request_stop(bool is_pause) const {
+  if (is_pause) static_cast<void>(::send(channel_, "p", 1, MSG_NOSIGNAL | MSG_DONTWAIT));
   ::shutdown(channel_, SHUT_WR);
 }
 

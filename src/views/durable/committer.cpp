@@ -221,6 +221,8 @@ result<void> committer::commit(const progress& reached) {
   }
   if (!reached.is_loaded || committed_.is_loaded) return commit_transaction(reached);
   if (in_.view.plan.key != key_kind::none) MOLDAU_TRY(publish_held_rows());
+  // The first query after a long load must not take that load for a stall.
+  MOLDAU_TRY(in_.status.publish("", in_.options.loop.wall_ms()));
   MOLDAU_TRY(send_definition(true));
   MOLDAU_TRY(commit_transaction(reached));
   return erase_held_rows();
@@ -287,7 +289,7 @@ result<void> committer::check_own_topics() {
   return {};
 }
 
-result<void> committer::observe(const progress&, std::uint64_t records_read) {
+result<void> committer::observe(const progress& reached, std::uint64_t records_read) {
   report_.records_read = records_read;
   report_if_due();
   if (in_.options.loop.steady_ms() < next_check_ms_) return {};
@@ -297,7 +299,10 @@ result<void> committer::observe(const progress&, std::uint64_t records_read) {
     stale_note_ = cause.empty() ? "" : "the view isn't up to date, because " + cause;
     next_input_check_ms_ = in_.options.loop.steady_ms() + input_check_interval_ms;
   }
-  return check_own_topics();
+  // A heartbeat would create a deleted state topic again.
+  MOLDAU_TRY(check_own_topics());
+  in_.status.refresh(reached.caught_up_ms);
+  return {};
 }
 
 void committer::report_if_due() {

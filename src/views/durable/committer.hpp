@@ -7,6 +7,7 @@
 #include "moldau/client/transaction.hpp"
 #include "views/durable/durable_view.hpp"
 #include "views/durable/local_store.hpp"
+#include "views/durable/status_writer.hpp"
 
 namespace moldau::views {
 
@@ -32,6 +33,7 @@ class committer final : public destination {
     client::producer& producer;
     sql::read_context& reads;
     local_store& store;
+    status_writer& status;
   };
 
   /// `header` is the text of the view's header. `start` is the last commit, or the first progress of a new definition.
@@ -78,7 +80,7 @@ class committer final : public destination {
   std::optional<offset> position_;
   view_report report_;
   std::vector<std::string> input_views_;
-  /// Set while one of them, or a view that they read, has stopped.
+  /// Set while one of them, or a view that they read, isn't up to date.
   std::string stale_note_;
   std::int64_t next_input_check_ms_ = 0;
   std::int64_t next_report_ms_ = 0;

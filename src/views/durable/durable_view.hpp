@@ -50,6 +50,8 @@ struct durable_options {
   /// Called about every second unless the view is stuck.
   std::function<void(const view_report&)> report = {};
   std::function<void(std::string_view)> warn = {};
+  /// After a stop request: whether the user has paused the view. Otherwise it may go on elsewhere at once.
+  std::function<bool()> is_paused = [] { return false; };
 
   [[nodiscard]] bool may_skip() const { return skips_bad_records || !dead_letter_topic.empty(); }
 };

@@ -6,6 +6,7 @@
 #include "sql/view_table.hpp"
 #include "views/durable/committer.hpp"
 #include "views/durable/durable_view.hpp"
+#include "views/durable/status_writer.hpp"
 #include "views/runner/stored_view.hpp"
 #include "views/runner/value_kinds.hpp"
 
@@ -66,8 +67,12 @@ class view_start {
     if (why.retriable() || why.code == errc::producer_fenced || why.code == errc::cancelled) return;
     if (const auto topic = describe_topic(admin_, state_topic_); !topic || !*topic) return;
     if (const auto owns = check_still_owner(); !owns && owns.error().code == errc::producer_fenced) return;
-    if (const auto done = write_failure(as_bytes(why.message)); !done)
-      options_.warn("queries of the view won't know that it has stopped: " + done.error().message);
+    publish_problem("has stopped: " + why.message);
+  }
+
+  /// Tells the view's readers that it is paused, if this process has run it.
+  void publish_pause() {
+    if (status_) publish_problem("is paused");
   }
 
   result<void> run() {
@@ -89,7 +94,8 @@ class view_start {
                       read_stored_view(reads_, admin_, options_.name, client::isolation::read_uncommitted));
     if (stored && stored->progress.owner != options_.owner) MOLDAU_TRY(claim(producer, stored->progress));
     MOLDAU_TRY_ASSIGN(const sql::view_status status, sql::read_view_status(reads_, admin_, options_.name));
-    if (!status.failure.empty()) MOLDAU_TRY(write_failure(std::nullopt));
+    MOLDAU_TRY(open_status(status.current_ms));
+    if (!status.problem.empty()) MOLDAU_TRY(status_->publish(""));
     const bool is_widened = std::exchange(needs_rebuild_, false);
     const bool is_new = is_widened || !stored || stored->definition.query != options_.query ||
                         stored->definition.revision < options_.revision;
@@ -107,7 +113,7 @@ class view_start {
     MOLDAU_TRY(restore(store, state_topic.id));
     prefixed_state state(store, operator_prefix(start.generation));
     MOLDAU_TRY_ASSIGN(dataflow operators, dataflow::open(view.plan, state, options_.limits));
-    committer output({options_, view, admin_, producer, reads_, store},
+    committer output({options_, view, admin_, producer, reads_, store, *status_},
                      make_view_header(options_.name, view.plan, operators.outputs()), state_topic.id, start);
     MOLDAU_TRY(output.check_own_topics());
     MOLDAU_TRY(output.begin(is_new));
@@ -120,16 +126,19 @@ class view_start {
   }
 
  private:
-  /// It is outside of the view's transactions, because one of them may be the cause.
-  result<void> write_failure(std::optional<bytes_view> message) {
+  result<void> open_status(std::int64_t current_ms) {
+    if (status_) return {};
     client::producer_options chosen = options_.producer;
     chosen.transactional_id = {};
     MOLDAU_TRY_ASSIGN(client::producer producer, client::producer::make(std::move(chosen)));
-    MOLDAU_TRY(reads_.wait(producer.send({.topic = state_topic_,
-                                          .partition = sql::view_failure_partition,
-                                          .key = as_bytes(std::string_view("failure")),
-                                          .value = message})));
+    status_.emplace(std::move(producer), state_topic_, current_ms);
     return {};
+  }
+
+  void publish_problem(const std::string& problem) {
+    result<void> done = open_status(0);
+    if (done) done = status_->publish(problem);
+    if (!done) options_.warn("queries of the view won't know why it isn't running: " + done.error().message);
   }
 
   /// With an `earlier` definition of the same query, the types come from all records that the view wouldn't skip.
@@ -346,6 +355,7 @@ class view_start {
   sql::read_context reads_;
   loop_options loop_;
   std::optional<definition> defined_;
+  std::optional<status_writer> status_;
   bool needs_restart_ = false;
   bool needs_rebuild_ = false;
   std::int64_t next_report_ms_ = 0;
@@ -369,6 +379,7 @@ result<void> run_durable_view(const durable_options& options) {
   do {
     const result<void> done = start.run();
     if (!done) start.publish_failure(done.error());
+    if ((done || done.error().code == errc::cancelled) && options.is_paused()) start.publish_pause();
     MOLDAU_TRY(done);
     earlier = total;
     current.was_owner = true;
