@@ -141,12 +141,12 @@ def make_orders(count: int, customers: int) -> Iterator[str]:
         yield f'{{"id":{number}}}\t{value if choice < 0.95 else ""}\n'
 
 
-def write_input(name: str, file: Path, records: int) -> None:
-    """A line has a key, a tab and a value. `records` is the number of Nexmark's events, which the others scale with."""
+def write_input(name: str, file: Path, records: int, groups: int) -> None:
+    """A line has a key, a tab and a value. `records` is the number of Nexmark's events, which the join scales with."""
     customers = records // 5
     with file.open("w") as out:
         if name == "events":
-            out.writelines(make_events(2 * records))
+            out.writelines(make_events(2 * groups))
         elif name == "customers":
             out.writelines(make_customers(customers))
         elif name == "orders":

@@ -41,6 +41,9 @@ FLINK_CLASSES = install.PEERS / "flink-loop"
 PASS_SECONDS = 600
 # A view is created on this many records of each input, which give it the columns.
 FIRST_RECORDS = 100
+# The aims name this number, so --records doesn't scale it.
+GROUPS = 1_000_000
+QUICK_RECORDS = 20_000
 STEPS = 30
 STEP_RECORDS = 1000
 # Longer than a view's commit interval, so that each group of records is a step and a commit of its own.
@@ -57,14 +60,15 @@ def start_flink(folder: Path) -> machine.Resident:
 
 
 class Workloads:
-    def __init__(self, folder: Path, broker: machine.Broker, worker: Worker, records: int) -> None:
+    def __init__(self, folder: Path, broker: machine.Broker, worker: Worker, records: int, groups: int) -> None:
         self.folder, self.broker, self.worker, self.records = folder, broker, worker, records
+        self.groups = groups
         self.numbers = itertools.count()
         self.flink: machine.Resident | None = None
 
     @functools.cache  # noqa: B019 (there is one instance)
     def read_input(self, name: str) -> list[bytes]:
-        write_input(name, self.folder / name, self.records)
+        write_input(name, self.folder / name, self.records, self.groups)
         return (self.folder / name).read_bytes().splitlines(keepends=True)
 
     def produce(self, topic: str, lines: list[bytes]) -> None:
@@ -159,7 +163,7 @@ class Workloads:
         return {"views.delay_p99": done["p99_ms"]}
 
     def step(self, who: str) -> dict[str, float]:
-        keys = self.records // 10 if who == SMALL_STATE else self.records
+        keys = self.groups // 10 if who == SMALL_STATE else self.groups
         random = Random(1)
         with self.topics("input") as prefix:
             topic = f"{prefix}input"
@@ -207,7 +211,7 @@ def measure(bench: Figures, records: int) -> None:
                   "transaction.state.log.min.isr": "1"}
     with (machine.memory_folder() as folder, machine.Fresh(OURS, folder / "broker", properties) as broker,
           Worker(OURS, folder / "worker", broker) as worker, contextlib.ExitStack() as running):
-        work = Workloads(folder, broker, worker, records)
+        work = Workloads(folder, broker, worker, records, QUICK_RECORDS if bench.options.quick else GROUPS)
         if peers:
             work.flink = running.enter_context(start_flink(folder))
         bench.peers = (FLINK, SMALL_STATE)
@@ -228,10 +232,10 @@ def measure(bench: Figures, records: int) -> None:
 def main() -> int:
     parser = make_parser(__doc__)
     add_peers_option(parser, (FLINK,), default=(FLINK,))
-    parser.add_argument("--records", type=int, help="Nexmark's events, and the groups of count_million; default: 1 million")
+    parser.add_argument("--records", type=int, help="Nexmark's events, and the join's changes; default: 1 million")
     options = parser.parse_args()
     bench = Figures(options)
-    return bench.run(lambda: measure(bench, options.records or (20_000 if options.quick else 1_000_000)))
+    return bench.run(lambda: measure(bench, options.records or (QUICK_RECORDS if options.quick else 1_000_000)))
 
 
 if __name__ == "__main__":
