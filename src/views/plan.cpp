@@ -168,6 +168,10 @@ plan make_plan(sql::catalog& topics, const std::string& text, const std::string&
   // The rules for text and JSON print the query anew. The inputs' own names keep `lookup` and `latest` apart meanwhile.
   for (std::size_t i = 0; i < inputs.size(); ++i) tables.inputs.emplace(input_table_name(i), inputs[i]);
   replace_clock(syntax, query, "now()");
+  break_ties(syntax, query, [&] {
+    const auto rewritten = engine->rewrite(syntax.print_query(query));
+    return rewritten && engine->fetch_texts("DESCRIBE\n" + *rewritten);
+  });
   query = syntax.parse_query(value_or_throw(engine->rewrite(syntax.print_query(query))));
   inputs = bind_inputs(syntax, tables, query);
   for (bound_input& input : inputs) input = tables.inputs.at(input.input.request.name);

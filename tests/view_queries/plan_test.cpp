@@ -79,6 +79,9 @@ TEST(ViewPlan, AStarSelectsTheFieldsAndACapturedTableKeepsItsPrimaryKey) {
   };
   EXPECT_EQ(describe("SELECT * FROM e WHERE _offset <> ''", false), "a b key: none");
   EXPECT_EQ(describe("SELECT * FROM (SELECT _offset, a FROM e)", false), "_offset a key: none");
+  EXPECT_EQ(describe("SELECT *, _offset FROM e", false), "a b _offset key: none");
+  EXPECT_EQ(describe("SELECT _offset, * FROM e", false), "_offset a b key: none");
+  EXPECT_EQ(describe("SELECT e.*, _offset AS place FROM e", false), "a b place key: none");
   EXPECT_EQ(describe("FROM latest('o')", false), "_key a b key: _key");
   EXPECT_EQ(describe("FROM latest('o')", true), "a b key: a");
   EXPECT_EQ(describe("SELECT * FROM latest('o') o LEFT JOIN latest('u') u ON o.b = u.a", true), "a b a_1 b_1 key: a");

@@ -89,7 +89,7 @@ class Statements(ViewTest):
                                   ("CREATE MATERIALIZED VIEW v AS SELECT * FROM t EMIT CHANGES", "leave out EMIT CHANGES"),
                                   ("CREATE TABLE x AS SELECT * FROM t EMIT CHANGES", "CREATE MATERIALIZED VIEW"),
                                   ("FROM TABLE(TUMBLE(TABLE t, DESCRIPTOR(ts), INTERVAL '1' MINUTE))", "time_bucket"),
-                                  ("SELECT latest_by_offset(1)", "arg_max(value, _offset)"),
+                                  ("SELECT latest_by_offset(1)", "arg_max(value, _timestamp)"),
                                   ("SELECT count(*) FROM t WINDOW HOPPING (SIZE 5 MINUTES)", "hopping windows"),
                                   ("FROM a JOIN b FOR SYSTEM_TIME AS OF a.t ON true", "lookup("),
                                   ("SELECT ROWTIME", "_timestamp"),

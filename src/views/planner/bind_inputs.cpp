@@ -125,6 +125,16 @@ class input_binder {
   sql::catalog& tables_;
 };
 
+/// The result's names from its first star to its last one.
+std::span<const std::string> find_starred_names(const syntax_tree& query, std::span<const std::string> names) {
+  const auto items = query.value("select_list", std::vector<syntax_tree>());
+  const auto is_star = [](const syntax_tree& item) { return text_of(item, "class") == "STAR"; };
+  const auto before = static_cast<std::size_t>(std::ranges::find_if(items, is_star) - items.begin());
+  const auto after = static_cast<std::size_t>(std::find_if(items.rbegin(), items.rend(), is_star) - items.rbegin());
+  if (before == items.size() || before + after > names.size()) return names.first(0);
+  return names.subspan(before, names.size() - before - after);
+}
+
 }  // namespace
 
 std::string input_table_name(std::size_t index) {
@@ -137,7 +147,8 @@ std::vector<bool> find_record_columns(const syntax_tree& query, std::span<const 
   std::ignore = has_object(query, [&](const syntax_tree& part) {
     for (const syntax_tree& item : part.value("select_list", syntax_tree::array())) {
       wanted.insert(sql::fold_case(text_of(item, "alias")));
-      if (item.contains("column_names")) wanted.insert(sql::fold_case(item["column_names"].back().get<std::string>()));
+      if (item.contains("column_names") && text_of(item, "alias").empty())
+        wanted.insert(sql::fold_case(item["column_names"].back().get<std::string>()));
     }
     return false;
   });
@@ -147,9 +158,12 @@ std::vector<bool> find_record_columns(const syntax_tree& query, std::span<const 
     if (std::ranges::count(columns, "_headers", &sql::column::name) > 0) continue;
     for (const sql::column& column : columns) wanted.insert(column.name);
   }
+  const std::span<const std::string> starred = find_starred_names(query, names);
   std::vector<bool> out;
   for (const std::string& name : names) {
-    out.push_back(!wanted.contains(name) &&
+    const bool is_starred = &name >= starred.data() && &name < starred.data() + starred.size();
+    const bool is_repeated = is_starred && std::ranges::count(names, name) > std::ranges::count(starred, name);
+    out.push_back((is_repeated || !wanted.contains(name)) &&
                   is_any_of(name, {"_partition", "_offset", "_timestamp", "_key", "_operation", "_headers", "_value"}));
   }
   if (std::ranges::count(out, false) == 0) out.flip();

@@ -39,4 +39,8 @@ struct bound_input {
 [[nodiscard]] std::vector<sort_column> find_result_order(const syntax_tree& query, std::span<const std::string> names,
                                                          const std::vector<bool>& omitted);
 
+/// Records of one burst share a `_timestamp`, so each order that ends with it goes on by `_partition` and `_offset`.
+/// `is_valid` binds the changed query. An order stays as it is where these columns aren't visible.
+void break_ties(const sql_syntax& syntax, syntax_tree& query, const std::function<bool()>& is_valid);
+
 }  // namespace moldau::views

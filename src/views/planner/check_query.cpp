@@ -40,7 +40,8 @@ void check_call(const sql_syntax& syntax, const syntax_tree& call) {
   if (name == "age" && call.at("arguments").size() == 1)
     refuse("call age() with one argument", "compare the time with now(), as in born < now() - INTERVAL 18 YEAR");
   if (depends_on_order(name) && call.at("order_bys").at("orders").empty())
-    refuse(fmt::format("call {}() without an order", name), fmt::format("write {}(x ORDER BY _timestamp)", name));
+    refuse(fmt::format("call {}() without an order", name),
+           fmt::format("write {0}(x ORDER BY _timestamp), or {0}(DISTINCT x ORDER BY x)", name));
 }
 
 void check_window(const syntax_tree& window) {

@@ -166,7 +166,7 @@ result<void> translate_ksql(std::string_view text, result<void> outcome) {
     } else if (words.take({"rowtime"}) || words.take({"proctime", "("})) {
       add("a record's time is the column _timestamp");
     } else if (words.take({"latest_by_offset", "("}) || words.take({"earliest_by_offset", "("})) {
-      add("arg_max(value, _offset) gives a group's latest value, and arg_min its earliest");
+      add("arg_max(value, _timestamp) gives a group's latest value, and arg_min its earliest");
     } else if (words.take({"mz_now", "("})) {
       add("a view's clock is now()");
     } else if (is_first && words.take({"subscribe"})) {
