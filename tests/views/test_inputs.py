@@ -139,7 +139,8 @@ class Inputs(ViewTest):
             done.result()
         self.resume("kept")
         self.assertIn("retention removed offsets 1 to 1 of partition 0 of 'short'", self.wait_for_state("kept", "FAILED"))
-        self.create("kept", query, "CREATE OR REPLACE")
+        self.assertIn("WITH ('view.revision' = '1')", self.refusal(f"CREATE OR REPLACE MATERIALIZED VIEW kept AS {query}"))
+        self.create("kept", query, "CREATE OR REPLACE", "WITH ('view.revision' = '1')")
         self.assertEqual(self.current("kept"), [(4,)])
         self.pause("kept")
         admin.delete_topics(["short"])["short"].result()
@@ -204,10 +205,10 @@ class Inputs(ViewTest):
         self.send("aging", [row(n=0)] * 4100 + [row(n=0.5)] + [row(n=0)] * 4100)
         self.resume("aged")
         message = self.wait_for_state("aged", "FAILED")
-        self.assertRegex(message, "retention has removed records of 'aging'.*the same CREATE OR REPLACE")
+        self.assertRegex(message, "retention has removed records of 'aging'.*the same CREATE OR REPLACE.*'view.revision' = '1'")
         self.assertNotRegex(message, "sample-all|skip")
         self.assertEqual(self.current("aged"), [(3,)])
-        self.create("aged", query, "CREATE OR REPLACE")
+        self.create("aged", query, "CREATE OR REPLACE", "WITH ('view.revision' = '1')")
         self.assertEqual(self.current("aged"), [(2.5,)])
 
     def test_a_view_without_a_key_goes_on_with_wider_types(self):
@@ -229,7 +230,7 @@ class Inputs(ViewTest):
         delete_before(4)
         self.resume("labelled")
         self.assertIn("retention removed offsets 3 to 3", self.wait_for_state("labelled", "FAILED"))
-        self.create("labelled", query, "CREATE OR REPLACE")
+        self.create("labelled", query, "CREATE OR REPLACE", "WITH ('view.revision' = '1')")
         self.assertEqual(self.rows("SELECT n FROM labelled"), [(1,), (2,), (1.5,), (8.5,)])
 
     def test_a_join_without_a_key_names_the_way_to_wider_types(self):
@@ -272,6 +273,49 @@ class Inputs(ViewTest):
         # After a new snapshot, no current row lacks the new name.
         self.assertNotIn("lacks", self.sql(replace.format("amount"))[1])
         self.assertEqual(self.rows("FROM turnover"), [(26,)])
+
+    def test_an_overwritten_record_of_a_table_is_no_fault(self):
+        self.send("fixed", [row(1, n="1"), row(2, n="x"), {"key": "1", "value": "{broken"}, row(1, n="5"), row(2, n="2")])
+        query = "SELECT sum(n::INTEGER) AS n FROM latest('fixed')"
+        self.create("fixed_sum", query)
+        self.assertEqual((self.current("fixed_sum"), self.shown("fixed_sum")["skipped"]), ([(7,)], 0))
+        self.send("fixed", [{"key": "2", "value": "{broken"}])
+        self.assertIn("offset 5", self.refusal(f"CREATE MATERIALIZED VIEW unfixed AS {query}"))
+
+    def test_equal_timestamps_are_ordered_as_in_the_log(self):
+        steps, now_ms = ["created", "paid", "shipped", "done"], int(time.time() * 1000)
+        self.send("steps", [row(id=1, status=status) | {"timestamp": now_ms} for status in steps])
+        self.create("in_order", """
+            SELECT list(status ORDER BY _timestamp) AS steps, arg_max(status, _timestamp) AS newest,
+                   (SELECT status FROM steps s QUALIFY row_number() OVER (ORDER BY s._timestamp) = 1) AS oldest,
+                   (SELECT status FROM steps ORDER BY _timestamp DESC LIMIT 1 OFFSET 1) AS previous,
+                   (SELECT count(*) FROM (FROM steps QUALIFY rank() OVER (ORDER BY _timestamp) = 1)) AS tied,
+                   (SELECT arg_max(id, _timestamp) FROM (SELECT id, _timestamp FROM steps)) AS id
+            FROM steps""")
+        self.assertEqual(self.current("in_order"), [(steps, "done", "created", "shipped", 4, 1)])
+
+    def test_a_total_of_change_events_gets_a_hint(self):
+        self.send("captured", [event(1, "c", id=1)])
+        explain = "EXPLAIN CREATE MATERIALIZED VIEW hinted AS "
+        self.assertIn("write latest('captured')", self.sql(explain + "SELECT count(*) FROM captured")[1])
+        for query in ("SELECT count(*) FROM topic('captured')", "SELECT id FROM captured"):
+            self.assertEqual(self.sql(explain + query)[1], "")
+
+    def test_a_view_never_shows_half_of_another_views_commit(self):
+        self.send("many", [row(id=number) for number in range(20_000)])
+        self.create("ones", "SELECT id, count(*) AS n FROM many GROUP BY id")
+        self.create("all_ones", "SELECT sum(n) AS n FROM ones")
+        self.create("ones", "SELECT id, 2 * count(*) AS n FROM many GROUP BY id", "CREATE OR REPLACE")
+        self.expect("all_ones", [(40_000,)])
+        self.assertEqual([value["n"] for _, value in self.changes("all_ones")], [20_000, 40_000])
+
+    def test_a_clock_that_was_ahead_stops_the_view(self):
+        self.send("recent", [row(n=1)])
+        self.create("lately", "SELECT count(*) AS n FROM recent WHERE _timestamp > now() - INTERVAL 10 MINUTE")
+        self.pause("lately")
+        self.rewrite_progress("lately", clock_us=int((time.time() + 3600) * 1e6))
+        self.resume("lately")
+        self.assertIn("ahead of this machine's clock", self.wait_for_state("lately", "FAILED"))
 
     def test_documents_may_lack_fields(self):
         self.send("docs", [event(1, "c", _id=1, n=1)])

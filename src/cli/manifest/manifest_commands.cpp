@@ -18,6 +18,7 @@
 #include "cli/io/io_sources.hpp"
 #include "cli/manifest/manifest_folder.hpp"
 #include "cli/manifest/manifest_target.hpp"
+#include "cli/manifest/manifest_views.hpp"
 #include "cli/services/connect_transport.hpp"
 #include "cli/text/table.hpp"
 #include "cli/text/units.hpp"
@@ -87,7 +88,9 @@ class manifest_run {
     note_manifest_warnings(changes.warnings);
     note_manifest_warnings(changes.missing_secrets);
     MOLDAU_TRY_ASSIGN(auto refusals, manifest::check_changes(at_, changes, files_, false));
-    refusals.insert(refusals.end(), changes.obstacles.begin(), changes.obstacles.end());
+    MOLDAU_TRY_ASSIGN(const auto of_views, check_changed_views(in_, at_.admin, changes));
+    for (const auto* lines : {&changes.obstacles, &of_views})
+      refusals.insert(refusals.end(), lines->begin(), lines->end());
     if (!refusals.empty()) return fail(errc::invalid_argument, copy::join_some(refusals, "\n"));
     return !changes.differences.empty();
   }
@@ -96,7 +99,8 @@ class manifest_run {
     MOLDAU_TRY(load_files());
     MOLDAU_TRY_ASSIGN(const manifest::change_set changes, plan());
     MOLDAU_TRY_ASSIGN(auto refusals, manifest::check_changes(at_, changes, files_, true));
-    for (const auto* lines : {&changes.obstacles, &changes.missing_secrets})
+    MOLDAU_TRY_ASSIGN(const auto of_views, check_changed_views(in_, at_.admin, changes));
+    for (const auto* lines : {&changes.obstacles, &changes.missing_secrets, &of_views})
       refusals.insert(refusals.end(), lines->begin(), lines->end());
     if (!refusals.empty())
       return fail(errc::invalid_argument, copy::join_some(refusals, "\n") + "\nnothing was changed");

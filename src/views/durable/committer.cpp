@@ -8,6 +8,7 @@
 #include "sql/partition_reader.hpp"
 #include "sql/view_table.hpp"
 #include "views/durable/aborted_results.hpp"
+#include "views/durable/foreign_results.hpp"
 #include "views/runner/stored_view.hpp"
 
 namespace moldau::views {
@@ -63,15 +64,17 @@ committer::committer(parts with, std::string header, topic_id state_topic, const
       state_topic_(sql::view_state_topic(in_.options.name)),
       state_topic_id_(state_topic),
       committed_(start),
-      held_(in_.store, held_prefix(start.generation)) {
+      held_(in_.store, held_prefix(start.generation)),
+      result_end_(start.result_end),
+      checked_end_(start.result_end) {
   for (const input_topic& input : in_.view.inputs) {
     if (input.is_view) input_views_.push_back(input.name);
   }
 }
 
-result<void> committer::begin(bool is_new) {
-  if (is_new) {
-    MOLDAU_TRY(send_definition(false));
+result<void> committer::begin(bool has_new_definition) {
+  if (has_new_definition) {
+    MOLDAU_TRY(send_definition(committed_.is_loaded));
     MOLDAU_TRY(commit_transaction(committed_));
   }
   if (in_.view.plan.key != key_kind::none) MOLDAU_TRY(overwrite_aborted_results());
@@ -84,6 +87,30 @@ result<void> committer::overwrite_aborted_results() {
   MOLDAU_TRY_ASSIGN(const auto rows, find_aborted_results(in_.reads, range));
   for (const auto& [key, row] : rows) MOLDAU_TRY(send_result(key, row.value, row.value ? row.header : header_));
   return rows.empty() ? result<void>() : commit_transaction(committed_);
+}
+
+result<void> committer::overwrite_foreign_results(const progress& reached) {
+  MOLDAU_TRY_ASSIGN(const sql::offset_range range, list_range(in_.admin, {in_.options.name, result_partition}));
+  // Aborted transactions and repeated markers take offsets too, so only the records can tell.
+  if (range.end <= result_end_) return {};
+  MOLDAU_TRY_ASSIGN(const foreign_results found, find_foreign_results(in_.reads, range, checked_end_));
+  result_end_ = checked_end_ = range.end;
+  const bool has_key = in_.view.plan.key != key_kind::none;
+  for (const auto& [key, row] : found.rows) {
+    if (has_key) MOLDAU_TRY(send_result(key, row.value, row.value ? row.header : header_));
+  }
+  MOLDAU_TRY(commit_transaction(reached));
+  if (!found.first) return {};
+  const std::string cause =
+      fmt::format("another producer has written to the view's topic, first at offset {}", found.first->value());
+  if (!has_key) {
+    return fail(errc::invalid_request,
+                fmt::format("{}, and records without a key can't be corrected\n  stop that producer. Then accept its "
+                            "records with 'moldau connect restart', or run DROP MATERIALIZED VIEW {} DELETE TOPIC",
+                            cause, sql::quote_name(in_.options.name)));
+  }
+  in_.options.warn(cause + "; the view has written its own rows of these keys again");
+  return {};
 }
 
 result<void> committer::finish() {
@@ -123,6 +150,7 @@ result<void> committer::send_result(std::string_view key, std::optional<std::str
   client::outgoing_record record{.topic = in_.options.name, .partition = result_partition, .headers = {&header, 1}};
   if (in_.view.plan.key != key_kind::none) record.key = as_bytes(key);
   if (value) record.value = as_bytes(*value);
+  result_end_ = result_end_ + (std::exchange(has_sent_results_, true) ? 1 : 2);
   if (++report_.records_written % 1024 == 0) report_if_due();
   return send(record);
 }
@@ -141,8 +169,11 @@ result<void> committer::send_definition(bool is_loaded) {
 
 result<void> committer::write(std::vector<result_change> changes) {
   const bool is_held = !committed_.is_loaded && in_.view.plan.key != key_kind::none;
-  for (const result_change& change : changes) {
-    if (!is_held) {
+  const bool waits_for_commit = !input_views_.empty() && in_.view.plan.key != key_kind::none;
+  for (result_change& change : changes) {
+    if (!is_held && waits_for_commit) {
+      unsent_.insert_or_assign(std::move(change.key), std::move(change.value));
+    } else if (!is_held) {
       MOLDAU_TRY(send_result(change.key, change.value, header_));
     } else if (change.value) {
       held_.put(change.key, *change.value);
@@ -219,6 +250,7 @@ result<void> committer::commit(const progress& reached) {
                             "or let rows expire with a condition on now(); EXPLAIN names the state that grows",
                             in_.store.size_bytes(), in_.options.state_bytes_max));
   }
+  for (const auto& [key, value] : std::exchange(unsent_, {})) MOLDAU_TRY(send_result(key, value, header_));
   if (!reached.is_loaded || committed_.is_loaded) return commit_transaction(reached);
   if (in_.view.plan.key != key_kind::none) MOLDAU_TRY(publish_held_rows());
   // The first query after a long load must not take that load for a stall.
@@ -239,6 +271,8 @@ result<void> committer::commit_transaction(progress reached) {
   });
   MOLDAU_TRY(sent);
   reached.state_bytes = in_.store.size_bytes();
+  reached.state_topic = state_topic_id_;
+  reached.result_end = result_end_;
   const std::string text = write_progress(reached);
   record.key = as_bytes(progress_key);
   record.value = as_bytes(text);
@@ -246,6 +280,7 @@ result<void> committer::commit_transaction(progress reached) {
   auto delivery = transaction_->send(record);
   if (const auto done = transaction_->commit().get(); !done) return abort_after(done.error());
   transaction_.reset();
+  has_sent_results_ = false;
   MOLDAU_TRY_ASSIGN(const client::delivery last, delivery.get());
   position_ = last.offset + 1;
   committed_ = std::move(reached);
@@ -292,7 +327,7 @@ result<void> committer::check_own_topics() {
 result<void> committer::observe(const progress& reached, std::uint64_t records_read) {
   report_.records_read = records_read;
   report_if_due();
-  if (in_.options.loop.steady_ms() < next_check_ms_) return {};
+  if (transaction_ || !unsent_.empty() || in_.options.loop.steady_ms() < next_check_ms_) return {};
   next_check_ms_ = in_.options.loop.steady_ms() + report_interval_ms;
   if (in_.options.loop.steady_ms() >= next_input_check_ms_) {
     const std::string cause = sql::describe_stopped_input(in_.reads, in_.admin, input_views_);
@@ -301,6 +336,7 @@ result<void> committer::observe(const progress& reached, std::uint64_t records_r
   }
   // A heartbeat would create a deleted state topic again.
   MOLDAU_TRY(check_own_topics());
+  if (committed_.is_loaded || in_.view.plan.key == key_kind::none) MOLDAU_TRY(overwrite_foreign_results(reached));
   in_.status.refresh(reached.caught_up_ms);
   return {};
 }

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
@@ -39,8 +40,8 @@ class committer final : public destination {
   /// `header` is the text of the view's header. `start` is the last commit, or the first progress of a new definition.
   committer(parts with, std::string header, topic_id state_topic, const progress& start);
 
-  /// Commits a new definition, and cleans up after earlier definitions, loads and aborted commits.
-  [[nodiscard]] result<void> begin(bool is_new);
+  /// Commits a new or amended definition, and cleans up after earlier definitions, loads and aborted commits.
+  [[nodiscard]] result<void> begin(bool has_new_definition);
   /// Fails if one of the view's two topics has been deleted.
   [[nodiscard]] result<void> check_own_topics();
   /// Saves the store if it has no uncommitted change.
@@ -61,6 +62,8 @@ class committer final : public destination {
   [[nodiscard]] result<void> send_result(std::string_view key, std::optional<std::string_view> value,
                                          std::string_view types);
   [[nodiscard]] result<void> overwrite_aborted_results();
+  /// Call it between transactions.
+  [[nodiscard]] result<void> overwrite_foreign_results(const progress& reached);
   [[nodiscard]] result<void> send_definition(bool is_loaded);
   [[nodiscard]] result<void> publish_held_rows();
   [[nodiscard]] result<void> commit_transaction(progress reached);
@@ -75,9 +78,17 @@ class committer final : public destination {
   progress committed_;
   /// The result's rows until the view is loaded.
   prefixed_state held_;
+  /// For a view on other views: each key's last change since the commit. Earlier ones would show consumers a result
+  /// for half of an input's commit.
+  std::map<std::string, std::optional<std::string>> unsent_;
   std::optional<client::transaction> transaction_;
   /// The changelog's offset after the last commit of this process.
   std::optional<offset> position_;
+  /// The end that the result's topic has if only this view writes to it, including the open transaction's marker.
+  offset result_end_;
+  bool has_sent_results_ = false;
+  /// No other writer's record before this offset is still to be corrected.
+  offset checked_end_;
   view_report report_;
   std::vector<std::string> input_views_;
   /// Set while one of them, or a view that they read, isn't up to date.

@@ -3,10 +3,12 @@
 #include <algorithm>
 
 #include "records/view_header.hpp"
+#include "sql/partition_reader.hpp"
 #include "sql/view_table.hpp"
 #include "views/durable/committer.hpp"
 #include "views/durable/durable_view.hpp"
 #include "views/durable/status_writer.hpp"
+#include "views/runner/replacement.hpp"
 #include "views/runner/stored_view.hpp"
 #include "views/runner/value_kinds.hpp"
 
@@ -97,12 +99,20 @@ class view_start {
     MOLDAU_TRY(open_status(status.current_ms));
     if (!status.problem.empty()) MOLDAU_TRY(status_->publish(""));
     const bool is_widened = std::exchange(needs_rebuild_, false);
-    const bool is_new = is_widened || !stored || stored->definition.query != options_.query ||
-                        stored->definition.revision < options_.revision;
+    bool is_new = is_widened || !stored || stored->definition.revision < options_.revision;
+    const bool has_new_query = !is_new && stored->definition.query != options_.query;
+    if (has_new_query) {
+      MOLDAU_TRY(define(nullptr));
+      is_new = !has_same_plan(stored->definition, *defined_);
+      if (is_new) MOLDAU_TRY(check_history(admin_, options_.name, *stored, *defined_));
+      if (!is_new) stored->definition.query = options_.query;
+    }
     if (is_new) {
       MOLDAU_TRY_ASSIGN(stored, create(stored, is_widened));
+    } else if (stored->is_copy) {
+      MOLDAU_TRY(check_copy(*stored));
     }
-    const auto& [view, start] = *stored;
+    const auto& [view, start, is_copy] = *stored;
     MOLDAU_TRY(check_topic_names(view));
     if (!options_.dead_letter_topic.empty()) MOLDAU_TRY(ensure_topic({.name = options_.dead_letter_topic}));
 
@@ -116,7 +126,8 @@ class view_start {
     committer output({options_, view, admin_, producer, reads_, store, *status_},
                      make_view_header(options_.name, view.plan, operators.outputs()), state_topic.id, start);
     MOLDAU_TRY(output.check_own_topics());
-    MOLDAU_TRY(output.begin(is_new));
+    MOLDAU_TRY(ensure_result_topic(view.plan));
+    MOLDAU_TRY(output.begin(is_new || has_new_query || is_copy));
     auto done = run_view_loop(view, start, operators, output, admin_, loop_);
     // A new start restores a damaged database, but would read the same damaged batch or row again.
     if (!done && done.error().code == errc::corrupt_message && store.status()) done.error().code = errc::malformed;
@@ -196,7 +207,9 @@ class view_start {
       return stop(fmt::format("other records have another kind of value there. To read both as JSON, {}", remedy));
     if (!is_replaceable) return stop(remedy);
     MOLDAU_TRY_ASSIGN(const std::string loss, find_loss(view, *defined_, has_records));
-    if (!loss.empty()) return stop(fmt::format("the view isn't rebuilt automatically, because {}; {}", loss, remedy));
+    const std::string consent = fmt::format("; add WITH ('view.revision' = '{}') to accept that", view.revision + 1);
+    if (!loss.empty())
+      return stop(fmt::format("the view isn't rebuilt automatically, because {}; {}", loss, remedy + consent));
     options_.warn("the view is built again with wider types, because " + cause);
     needs_rebuild_ = needs_restart_ = true;
     return {};
@@ -247,17 +260,66 @@ class view_start {
     MOLDAU_TRY(define(before && before->definition.query == options_.query ? &before->definition : nullptr));
     MOLDAU_TRY_ASSIGN(const bool has_records, check_result_topic(admin_, options_.name, before));
     if (has_records) MOLDAU_TRY(check_replacement(options_.name, before->definition, *defined_));
-    const char* const policy = defined_->plan.key == key_kind::none ? "delete" : "compact";
-    MOLDAU_TRY_ASSIGN(const auto topic,
-                      ensure_topic({.name = options_.name, .partitions = 1, .configs = {{"cleanup.policy", policy}}}));
+    if (before) MOLDAU_TRY(check_cycle(reads_, admin_, options_.name, *defined_));
+    if (!has_records) MOLDAU_TRY(take_over_empty_topic(defined_->plan));
+    MOLDAU_TRY_ASSIGN(const auto topic, ensure_result_topic(defined_->plan));
+    MOLDAU_TRY_ASSIGN(const sql::offset_range results, list_range(admin_, {options_.name, partition_id(0)}));
     if (topic.partitions.size() > 1)
       options_.warn(fmt::format("the view writes only the first partition of '{}'", options_.name));
     stored_view out{*defined_, initial_progress(*defined_)};
     out.progress.result_topic = topic.id;
+    out.progress.result_end = results.end;
     out.progress.owner = options_.owner;
     if (before) out.progress.generation = before->progress.generation + 1;
     if (has_records && can_resume(before->definition, out.definition)) resume(*before, is_widened, out);
     return out;
+  }
+
+  static std::string cleanup_policy(const plan& of) { return of.key == key_kind::none ? "delete" : "compact"; }
+
+  result<client::described_topic> ensure_result_topic(const plan& of) {
+    return ensure_topic({.name = options_.name, .partitions = 1, .configs = {{"cleanup.policy", cleanup_policy(of)}}});
+  }
+
+  /// The consumer of a sink may have created the topic with the brokers' defaults.
+  result<void> take_over_empty_topic(const plan& of) {
+    // That consumer may also win the race to create it.
+    if (const auto made = ensure_result_topic(of); !made && made.error().code != errc::invalid_request)
+      return std::unexpected(made.error());
+    MOLDAU_TRY_ASSIGN(const auto configs, read_topic_configs(admin_, options_.name));
+    if (configs.empty() || configs.at("cleanup.policy") == cleanup_policy(of)) return {};
+    const client::config_resource resource{.name = options_.name};
+    const client::config_change change{.name = "cleanup.policy", .value = cleanup_policy(of)};
+    MOLDAU_TRY_ASSIGN(const auto outcomes, admin_.alter_configs({{resource, {change}}}).get());
+    // Without the right to alter it, `ensure_topic` names the setting.
+    if (!outcomes.at(resource)) return {};
+    // The brokers learn of the change a moment later, so the next start checks it.
+    MOLDAU_TRY_ASSIGN(const auto altered, read_topic_configs(admin_, options_.name));
+    if (altered.empty() || altered.at(change.name) == change.value) return {};
+    return fail(errc::leader_not_available, fmt::format("the topic '{}' isn't ready yet", options_.name));
+  }
+
+  /// A backup or a mirror takes each partition at its own moment, so it may have only a part of a commit.
+  result<void> check_copy(const stored_view& copy) {
+    MOLDAU_TRY_ASSIGN(const auto topic, describe_topic(admin_, options_.name));
+    if (!topic) return {};
+    MOLDAU_TRY_ASSIGN(const sql::offset_range results, list_range(admin_, {options_.name, partition_id(0)}));
+    const offset expected = copy.progress.result_end;
+    // The copy may lack the last marker.
+    bool is_whole = results.end + 1 >= expected;
+    const sql::offset_range later{results.partition, std::max(results.begin, expected), results.end};
+    MOLDAU_TRY(sql::for_each_record(reads_, later, [&](const record_view&) -> result<void> {
+      is_whole = false;
+      return {};
+    }));
+    if (is_whole) return {};
+    const std::string remedy =
+        copy.definition.plan.key == key_kind::none
+            ? fmt::format("run DROP MATERIALIZED VIEW {} DELETE TOPIC, and create it again",
+                          sql::quote_name(options_.name))
+            : "CREATE OR REPLACE MATERIALIZED VIEW builds it again from the records that exist now";
+    return fail(errc::invalid_request,
+                "the view's topic and its state were copied at different commits, by a backup or a mirror; " + remedy);
   }
 
   /// A view without a key goes on after the records whose rows it has written. It reads its lookup tables again.

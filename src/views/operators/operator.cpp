@@ -6,7 +6,7 @@ namespace moldau::views {
 
 void step_context::check_size(const row_batch& produced) const {
   if (produced.size() <= limits.step_rows_max && produced.size_bytes() <= limits.step_bytes_max) return;
-  throw error{errc::message_too_large, fmt::format("one step produces more than {} rows or {} MiB",
+  throw error{errc::message_too_large, fmt::format("one step produces more than {} rows (view.step.max.rows) or {} MiB",
                                                    limits.step_rows_max, limits.step_bytes_max >> 20U)};
 }
 

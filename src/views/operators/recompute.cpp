@@ -45,10 +45,10 @@ class recompute_operator final : public row_operator {
       rows.save();
       total += static_cast<std::size_t>(rows.size());
       if (total > context.limits.group_rows_max) {
-        throw error{errc::message_too_large,
-                    fmt::format("a group that is recomputed after each change has more than {} rows; group by a time "
-                                "too, or limit the rows' age with now()",
-                                context.limits.group_rows_max)};
+        throw error{errc::message_too_large, fmt::format("a group that is recomputed after each change has more than "
+                                                         "{} rows (view.group.max.rows); group by a time "
+                                                         "too, or limit the rows' age with now()",
+                                                         context.limits.group_rows_max)};
       }
       rows.for_each([&](std::string_view row, std::int64_t count) {
         for (; count > 0; --count) to[input].add(row, number);

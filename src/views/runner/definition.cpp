@@ -158,6 +158,14 @@ result<definition> define_view(sql::read_options options, client::admin& admin, 
   for (const view_input& input : out.plan.inputs) {
     MOLDAU_TRY_ASSIGN(const auto table, tables.topics.open(input.request));
     MOLDAU_TRY(check_migrations(*table, input, query.text, warn));
+    const bool has_changes = std::ranges::count(source_of(*table).layout->sources, sql::column_source::operation) > 0;
+    if (has_changes && input.mode == input_mode::records && input.request.is_plain_name && !out.plan.is_stateless &&
+        !mentions_name(query.text, "_operation")) {
+      warn(
+          fmt::format("'{0}' has a row for each change of its table, including updates and deletes; write "
+                      "latest('{0}') for the table's current rows, or topic('{0}') if you mean the changes",
+                      source_of(*table).ranges.front().partition.topic));
+    }
   }
   return out;
 }
@@ -186,7 +194,10 @@ bool can_resume(const definition& before, const definition& after) {
   view_query query = after.query;
   query.samples_all = before.query.samples_all;
   return query == before.query && before.plan.is_stateless && after.plan.is_stateless &&
-         std::ranges::equal(before.plan.columns, after.plan.columns, {}, &view_column::name, &view_column::name);
+         // A star may have got new fields.
+         std::ranges::all_of(before.plan.columns, [&](const view_column& one) {
+           return std::ranges::count(after.plan.columns, one.name, &view_column::name) > 0;
+         });
 }
 
 result<void> check_replacement(const std::string& view, const definition& before, const definition& after) {

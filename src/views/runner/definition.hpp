@@ -51,6 +51,10 @@ struct progress {
   /// It counts the view's definitions, and begins the keys of their state.
   std::uint32_t generation = 1;
   topic_id result_topic = {};
+  /// Another id means that the view's topics are a restored backup, or a mirror's copies.
+  topic_id state_topic = {};
+  /// The end of the result's topic after this commit, if nobody else has written to it.
+  offset result_end{0};
   /// The next offset of each partition.
   positions read = {};
   /// The value of `now()`.

@@ -92,8 +92,9 @@ result<void> step_decoder::add_record(const client::record_batch& batch, const r
 
 result<void> step_decoder::check_view_columns(std::size_t input, partition_id partition, const record_view& record) {
   const auto header = records::find_view_header(record.headers);
-  if (!header || *header == inputs_[input].view_header || !definition_.plan.inputs[input].request.is_plain_name)
-    return {};
+  const view_input& planned = definition_.plan.inputs[input];
+  const bool reads_changes = planned.mode == input_mode::records && !planned.request.is_plain_name;
+  if (!header || *header == inputs_[input].view_header || reads_changes) return {};
   const std::string& topic = definition_.inputs[input].name;
   // Older records may be those of an earlier query, whose rows have been overwritten since.
   if (!is_after_creation(input, partition, record)) return {};

@@ -79,6 +79,18 @@ result<std::optional<stored_view>> read_last_commit(sql::read_context& context, 
   return out;
 }
 
+/// A restore and a mirror keep the offsets, but give each topic a new id.
+result<void> adopt_copied_topics(client::admin& admin, const std::string& view, stored_view& stored) {
+  const auto adopt = [&](const std::string& name, topic_id& id) -> result<void> {
+    MOLDAU_TRY_ASSIGN(const auto topic, describe_topic(admin, name));
+    if (topic) id = topic->id;
+    return {};
+  };
+  stored.is_copy = true;
+  for (input_topic& input : stored.definition.inputs) MOLDAU_TRY(adopt(input.name, input.id));
+  return adopt(view, stored.progress.result_topic);
+}
+
 }  // namespace
 
 std::string write_definition(const definition& from) {
@@ -124,6 +136,8 @@ std::string write_progress(const progress& from) {
   const json out = {{"version", stored_format_version},
                     {"generation", from.generation},
                     {"result_topic", from.result_topic.to_string()},
+                    {"state_topic", from.state_topic.to_string()},
+                    {"result_end", from.result_end.value()},
                     {"read", write_positions(from.read)},
                     {"clock_us", from.clock_us},
                     {"caught_up_ms", from.caught_up_ms},
@@ -138,6 +152,8 @@ result<progress> read_progress(std::string_view text) {
   return read_versioned(text, "progress", [](const json& from) -> result<progress> {
     return progress{.generation = from.at("generation"),
                     .result_topic = read_topic_id(from.at("result_topic")),
+                    .state_topic = read_topic_id(from.at("state_topic")),
+                    .result_end = offset(from.at("result_end").get<std::int64_t>()),
                     .read = read_positions(from.at("read")),
                     .clock_us = from.at("clock_us"),
                     .caught_up_ms = from.at("caught_up_ms"),
@@ -154,6 +170,8 @@ result<std::optional<stored_view>> read_stored_view(sql::read_context& context, 
   MOLDAU_TRY_ASSIGN(const auto described, describe_topic(admin, topic));
   if (!described || described->partitions.size() < 2) return std::nullopt;
   auto stored = read_last_commit(context, admin, topic, ends);
+  if (stored && *stored && (*stored)->progress.state_topic != described->id)
+    MOLDAU_TRY(adopt_copied_topics(admin, view, **stored));
   if (stored) return stored;
   // The view may have been dropped meanwhile.
   const auto remaining = describe_topic(admin, topic);

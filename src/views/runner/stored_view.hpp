@@ -26,6 +26,8 @@ inline constexpr std::string_view progress_key = "progress";
 struct stored_view {
   views::definition definition;
   views::progress progress;
+  /// The state topic is a copy, as after a restore. The other topics' ids have been replaced by the current ones.
+  bool is_copy = false;
 };
 
 /// Reads the last commit; nothing if there is none. With `read_uncommitted` it waits for open transactions, as the

@@ -7,6 +7,7 @@
 #include <set>
 
 #include "views/runner/input_reader.hpp"
+#include "views/runner/overwritten_records.hpp"
 #include "views/runner/step_decoder.hpp"
 
 namespace moldau::views {
@@ -16,6 +17,10 @@ constexpr std::int64_t commit_interval_ms = 100;
 /// The intervals at which the loop lists its inputs' ends. The clock moves only then.
 constexpr std::int64_t clock_interval_ms = 250;
 constexpr std::int64_t check_interval_ms = 1000;
+/// The longest wait for the end of an input view's commit.
+constexpr std::int64_t commit_delay_max_ms = 60'000;
+/// The clocks of two workers may differ by this much.
+constexpr std::int64_t clock_skew_max_ms = 60'000;
 constexpr std::size_t step_records_max = 16'384;
 constexpr std::size_t step_input_bytes_max = std::size_t{8} << 20U;
 
@@ -44,10 +49,12 @@ class view_loop {
       : view_(view),
         operators_(operators),
         output_(output),
+        admin_(admin),
         options_(options),
         progress_(std::move(start)),
         committed_(progress_.read),
         decoder_(view),
+        overwritten_(view, options.consumer, options.stop),
         streams_(admin, progress_, options.stop),
         lookups_(admin, progress_, options.stop) {}
 
@@ -55,7 +62,7 @@ class view_loop {
     auto done = run_until_stopped();
     if (!done && (done.error().code != errc::cancelled || !options_.stop.stop_requested())) return done;
     // An abort would show its records twice to consumers that read uncommitted ones.
-    return has_uncommitted() ? commit() : result<void>();
+    return has_uncommitted() && open_commits_.empty() ? commit() : result<void>();
   }
 
  private:
@@ -65,8 +72,9 @@ class view_loop {
       MOLDAU_TRY_ASSIGN(const auto batches, gather());
       if (!batches.empty()) {
         MOLDAU_TRY(read_lookups());
-        MOLDAU_TRY(process(batches));
+        MOLDAU_TRY(process_whole_commits(batches));
       }
+      MOLDAU_TRY(close_read_commits());
       if (options_.steady_ms() >= next_check_ms_) MOLDAU_TRY(check_inputs());
       MOLDAU_TRY(advance());
       MOLDAU_TRY(commit_if_due());
@@ -83,6 +91,7 @@ class view_loop {
         is_only_lookup &= view_.plan.inputs[i].mode == input_mode::lookup;
         needs_tombstones |= view_.plan.inputs[i].mode != input_mode::records;
       }
+      if (topic.is_view && !is_only_lookup && view_.plan.key != key_kind::none) input_views_.insert(topic.name);
       MOLDAU_TRY((is_only_lookup ? lookups_ : streams_).add_topic(topic, needs_tombstones, options_.wall_ms()));
     }
     MOLDAU_TRY(lookups_.start(options_.consumer));
@@ -102,7 +111,9 @@ class view_loop {
     while (true) {
       const std::int64_t now_ms = options_.steady_ms();
       const std::int64_t idle_until_ms = target_ ? now_ms + commit_interval_ms : next_check_ms_;
-      const std::int64_t until_ms = !out.empty() || has_uncommitted() ? next_commit_ms_ : idle_until_ms;
+      const std::int64_t commit_ms =
+          out.empty() && !open_commits_.empty() ? now_ms + commit_interval_ms : next_commit_ms_;
+      const std::int64_t until_ms = !out.empty() || has_uncommitted() ? commit_ms : idle_until_ms;
       MOLDAU_TRY_ASSIGN(auto polled,
                         streams_.poll(std::chrono::milliseconds(std::max<std::int64_t>(0, until_ms - now_ms))));
       for (client::record_batch& batch : polled) {
@@ -117,7 +128,44 @@ class view_loop {
     }
   }
 
-  /// A record then finds every row that was in a lookup table before that record was written.
+  /// Half of an input view's commit is a state that this view never had, so no commit here may follow it. A
+  /// transaction's marker takes an offset, so a gap shows where such a commit has ended.
+  result<void> process_whole_commits(std::span<const client::record_batch> batches) {
+    if (input_views_.empty()) return process(batches);
+    positions next = progress_.read;
+    std::size_t last_start = batches.size();
+    for (std::size_t i = 0; i < batches.size(); ++i) {
+      if (!input_views_.contains(batches[i].topic())) continue;
+      offset& expected = next.at({batches[i].topic(), batches[i].partition()});
+      for (const record_view& record : batches[i]) {
+        if (record.offset > expected) last_start = i;
+        expected = record.offset + 1;
+      }
+    }
+    if (last_start == batches.size()) return process(batches);
+    MOLDAU_TRY(process(batches.first(last_start)));
+    open_commits_.erase({batches[last_start].topic(), batches[last_start].partition()});
+    MOLDAU_TRY(commit_if_due());
+    return process(batches.subspan(last_start));
+  }
+
+  /// An input view's commit is also complete if only its marker is unread.
+  result<void> close_read_commits() {
+    if (open_commits_.empty()) return {};
+    if (options_.steady_ms() - open_since_ms_ > commit_delay_max_ms) open_commits_.clear();
+    MOLDAU_TRY_ASSIGN(const positions ends,
+                      list_offsets(admin_, {open_commits_.begin(), open_commits_.end()}, client::offset_spec::latest(),
+                                   client::isolation::read_committed));
+    // Aborted records may follow the marker.
+    for (const auto& [partition, end] : ends) {
+      MOLDAU_TRY_ASSIGN(const bool is_reached, streams_.has_reached({{partition, end - 1}}));
+      if (is_reached) open_commits_.erase(partition);
+    }
+    return {};
+  }
+
+  /// A record then finds every row that was in a lookup table before that record was written, unless an open
+  /// transaction hides that row.
   result<void> read_lookups() {
     MOLDAU_TRY_ASSIGN(const positions ends, lookups_.find_ends());
     while (true) {
@@ -130,6 +178,15 @@ class view_loop {
 
   result<void> check_inputs() {
     const std::int64_t now_ms = options_.wall_ms();
+    if (const std::int64_t ahead_ms = (progress_.clock_us / 1000) - now_ms;
+        view_.plan.uses_clock && ahead_ms > clock_skew_max_ms) {
+      return stop_with(
+          {errc::invalid_request,
+           fmt::format("the view's now() is {} s ahead of this machine's clock, and can't go back. Correct "
+                       "the clock, restart the view after that time, or build it again with CREATE OR "
+                       "REPLACE MATERIALIZED VIEW",
+                       ahead_ms / 1000)});
+    }
     MOLDAU_TRY(read_lookups());
     MOLDAU_TRY_ASSIGN(positions ends, streams_.find_ends());
     // A view that lags keeps its target, or its clock would never move.
@@ -139,13 +196,15 @@ class view_loop {
   }
 
   result<void> advance() {
-    if (!target_) return {};
+    if (!target_ || (!progress_.is_loaded && !open_commits_.empty())) return {};
     MOLDAU_TRY_ASSIGN(const bool is_reached, streams_.has_reached(target_->ends));
     if (!is_reached) return {};
     const std::int64_t time_ms = std::exchange(target_, std::nullopt)->time_ms;
     progress_.caught_up_ms = std::max(progress_.caught_up_ms, time_ms);
     if (view_.plan.uses_clock && time_ms * 1000 > progress_.clock_us) MOLDAU_TRY(move_clock(time_ms * 1000));
-    return std::exchange(progress_.is_loaded, true) ? result<void>() : commit();
+    if (std::exchange(progress_.is_loaded, true)) return {};
+    overwritten_.clear();
+    return commit();
   }
 
   result<void> move_clock(std::int64_t to_us) {
@@ -174,6 +233,11 @@ class view_loop {
     for (std::size_t i = 0; i < records.size(); ++i) {
       if (!records[i].fault) continue;
       bad_record bad = describe_bad_record(records[i], *records[i].fault);
+      MOLDAU_TRY_ASSIGN(const bool is_overwritten, overwritten_.contains(bad.partition, bad.record));
+      if (is_overwritten) {
+        records[i].fault.reset();
+        continue;
+      }
       const auto inferred = options_.inferred_ends.find(bad.partition);
       bad.is_valid =
           records[i].is_valid && (inferred == options_.inferred_ends.end() || bad.record.offset >= inferred->second);
@@ -207,8 +271,11 @@ class view_loop {
     }
     const bad_record bad = describe_bad_record(records.front(), changes.error().message);
     if (changes.error().code == errc::message_too_large) return stop_with({errc::invalid_request, bad.message});
-    if (const auto allowed = output_.check_skipping(bad); !allowed) return stop_with(allowed.error());
-    records.front().fault = changes.error().message;
+    MOLDAU_TRY_ASSIGN(const bool is_overwritten, overwritten_.contains(bad.partition, bad.record));
+    if (!is_overwritten) {
+      if (const auto allowed = output_.check_skipping(bad); !allowed) return stop_with(allowed.error());
+      records.front().fault = changes.error().message;
+    }
     changes = operators_.step(keep_removals(view_.plan, inputs), progress_.clock_us);
     if (changes) return finish_step(records, *std::move(changes));
     return fail(errc::invalid_request, bad.message + "\n  it can't be skipped, because that fails too");
@@ -221,8 +288,12 @@ class view_loop {
         MOLDAU_TRY(output_.skip(describe_bad_record(one, *one.fault)));
         ++progress_.skipped_records;
       }
-      if (i + 1 == records.size() || records[i + 1].batch != one.batch)
-        progress_.read.at({one.batch->topic(), one.batch->partition()}) = one.record->offset + 1;
+      if (i + 1 < records.size() && records[i + 1].batch == one.batch) continue;
+      const topic_partition partition{one.batch->topic(), one.batch->partition()};
+      progress_.read.at(partition) = one.record->offset + 1;
+      if (!input_views_.contains(partition.topic)) continue;
+      if (open_commits_.empty()) open_since_ms_ = options_.steady_ms();
+      open_commits_.insert(partition);
     }
     records_read_ += records.size();
     MOLDAU_TRY(write(std::move(changes)));
@@ -238,7 +309,8 @@ class view_loop {
   [[nodiscard]] bool has_uncommitted() const { return has_changes_ || progress_.read != committed_; }
 
   result<void> commit_if_due() {
-    if (output_.is_full() || (options_.steady_ms() >= next_commit_ms_ && has_uncommitted())) MOLDAU_TRY(commit());
+    const bool is_due = options_.steady_ms() >= next_commit_ms_ && has_uncommitted() && open_commits_.empty();
+    if (is_due || output_.is_full()) MOLDAU_TRY(commit());
     return output_.observe(progress_, records_read_);
   }
 
@@ -258,15 +330,22 @@ class view_loop {
   const definition& view_;
   dataflow& operators_;
   destination& output_;
+  client::admin& admin_;
   const loop_options& options_;
   progress progress_;
   positions committed_;
   step_decoder decoder_;
+  overwritten_records overwritten_;
   input_reader streams_;
   /// The topics that are only looked up.
   input_reader lookups_;
   std::optional<read_target> target_;
   std::set<std::string> truncated_topics_;
+  /// The input views whose commits must be read as a whole.
+  std::set<std::string> input_views_;
+  /// Those whose last processed record may not end its commit, and the time since which there has been one.
+  std::set<topic_partition> open_commits_;
+  std::int64_t open_since_ms_ = 0;
   bool has_changes_ = false;
   std::uint64_t records_read_ = 0;
   std::int64_t next_commit_ms_ = 0;

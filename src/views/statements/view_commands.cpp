@@ -8,6 +8,7 @@
 #include "data/json.hpp"
 #include "moldau/connect/config.hpp"
 #include "sql/view_table.hpp"
+#include "views/runner/replacement.hpp"
 #include "views/runner/stored_view.hpp"
 
 namespace moldau::views {
@@ -37,6 +38,8 @@ class view_commands {
   }
 
  private:
+  enum class rebuild : std::uint8_t { none, for_new_columns, needed };
+
   static constexpr std::int64_t poll_interval_ns = 100'000'000;
 
   result<std::optional<views::stored_view>> read_stored(const std::string& view) {
@@ -114,7 +117,14 @@ class view_commands {
     config["connector.class"] = "MaterializedView";
     config["view.name"] = name_;
     config["view.query"] = query.text;
-    MOLDAU_TRY_ASSIGN(views::definition planned, with_.define(reads_.options(), admin_, query));
+    auto defined = with_.define(reads_.options(), admin_, query);
+    // Retention may have removed the records from which the columns were inferred.
+    if (!defined && replaced && replaced->definition.query == query &&
+        (defined.error().code == errc::invalid_request || defined.error().code == errc::unknown_topic_or_partition)) {
+      planning_error_ = defined.error();
+      defined = replaced->definition;
+    }
+    MOLDAU_TRY_ASSIGN(views::definition planned, std::move(defined));
     for (const views::input_topic& input : planned.inputs) {
       if (input.name == name_) return fail(errc::invalid_request, "a view can't read its own topic");
       // An empty topic's columns can only have come from the registry.
@@ -133,7 +143,7 @@ class view_commands {
     }
     if (!statement_.query.empty()) {
       MOLDAU_TRY_ASSIGN(const views::definition planned, define(statement_.properties, stored));
-      return print_explanation(planned);
+      return planning_error_ ? std::unexpected(*planning_error_) : print_explanation(planned);
     }
     if (!stored) return fail(errc::invalid_request, fmt::format("there is no materialized view '{}'", name_));
     return print_explanation(stored->definition);
@@ -164,22 +174,70 @@ class view_commands {
     MOLDAU_TRY_ASSIGN(const auto stored, std::move(found));
     MOLDAU_TRY_ASSIGN(const views::definition planned, define(connector.config, stored));
     if (with_.check_rights) MOLDAU_TRY(with_.check_rights(connector.config, planned));
-    MOLDAU_TRY_ASSIGN(const auto topic, views::describe_topic(admin_, name_));
-    if (topic && !before && !stored) {
+    // An empty topic may come from a sink's consumer, which creates it again after each deletion.
+    auto checked = views::check_result_topic(admin_, name_, stored);
+    if (!checked && checked.error().code == errc::invalid_request && !before && !stored) {
       return fail(
           errc::invalid_request,
           fmt::format("the topic '{0}' exists, and is no view's; a DROP without DELETE TOPIC also leaves one behind\n  "
                       "choose another name, or delete the topic with its records: moldau topic delete {0}",
                       name_));
     }
-    MOLDAU_TRY_ASSIGN(const bool has_records, views::check_result_topic(admin_, name_, stored));
-    const bool rebuilds = needs_rebuild(planned, stored, before, connector);
-    if (rebuilds && has_records) MOLDAU_TRY(views::check_replacement(name_, stored->definition, planned));
-    if (rebuilds && stored) MOLDAU_TRY(check_readers(stored->definition.plan, planned.plan));
-    const std::int64_t revision = stored ? stored->definition.revision + (rebuilds ? 1 : 0) : 0;
+    MOLDAU_TRY_ASSIGN(const bool has_records, std::move(checked));
+    std::int64_t revision = read_revision(connector);
+    if (stored) {
+      MOLDAU_TRY_ASSIGN(revision, choose_revision(planned, *stored, has_records, before, connector));
+    }
     if (revision > 0) connector.config["view.revision"] = std::to_string(revision);
     MOLDAU_TRY(connectors_.store(connector, !before));
-    return wait_until_current(revision, planned.ends, before);
+    if (before) note_removed_logins(*before, connector);
+    return wait_until_current(revision, planned, before);
+  }
+
+  static std::int64_t read_revision(const view_connector& of) {
+    const auto found = of.config.find("view.revision");
+    return found == of.config.end() ? 0 : connect::detail::parse<std::int64_t>(found->second).value_or(0);
+  }
+
+  void note_removed_logins(const view_connector& before, const view_connector& after) const {
+    std::vector<std::string> removed;
+    for (const auto& [name, text] : before.config) {
+      if (name.contains(".override.") && !after.config.contains(name)) removed.push_back(name);
+    }
+    if (removed.empty()) return;
+    with_.note(fmt::format("the view now uses the worker's settings for {}; repeat them in WITH to keep its own",
+                           fmt::join(removed, ", ")));
+  }
+
+  /// A revision above the stored one rebuilds the view. Only the user may choose it if the view would lose its history.
+  result<std::int64_t> choose_revision(const views::definition& planned, const views::stored_view& stored,
+                                       bool has_records, const std::optional<view_connector>& before,
+                                       const view_connector& after) {
+    const std::int64_t current = stored.definition.revision;
+    const bool is_forced = read_revision(after) > current;
+    const bool has_failed = before && before->state == "FAILED";
+    const rebuild wanted = is_forced ? rebuild::needed : find_rebuild(planned, stored.definition, before, after);
+    // A view that has failed would meet a wrong query's error again.
+    if (planning_error_ &&
+        (wanted == rebuild::needed || (has_failed && planning_error_->code == errc::invalid_request)))
+      return std::unexpected(*planning_error_);
+    if (wanted == rebuild::none) return current;
+    if (has_records) MOLDAU_TRY(views::check_replacement(name_, stored.definition, planned));
+    MOLDAU_TRY(check_readers(stored.definition.plan, planned.plan));
+    MOLDAU_TRY(views::check_cycle(reads_, admin_, name_, planned));
+    if (is_forced) return read_revision(after);
+    auto kept = views::check_history(admin_, name_, stored, planned);
+    if (kept) return current + 1;
+    if (wanted == rebuild::for_new_columns && kept.error().code == errc::invalid_request) {
+      with_.note("the view keeps its columns, because " + kept.error().message);
+      return current;
+    }
+    if (has_failed) {
+      kept.error().message += fmt::format(
+          "\n  a change of its properties and 'moldau connect restart' keep its state. It has stopped because: {}",
+          before->message);
+    }
+    return std::unexpected(kept.error());
   }
 
   /// The state of an unrelated view must not matter, because it may be deleted at this moment.
@@ -215,20 +273,26 @@ class view_commands {
 
   /// A change of other properties keeps the state, which may remember records that retention has removed. So does a
   /// deployment that repeats the statement.
-  static bool needs_rebuild(const views::definition& planned, const std::optional<views::stored_view>& stored,
-                            std::optional<view_connector> before, const view_connector& after) {
-    if (!stored || stored->definition.query != planned.query) return true;
-    if (!before) return false;
+  static rebuild find_rebuild(const views::definition& planned, const views::definition& stored,
+                              std::optional<view_connector> before, view_connector after) {
+    if (stored.query != planned.query) return views::has_same_plan(stored, planned) ? rebuild::none : rebuild::needed;
+    if (!before) return rebuild::none;
     before->config.erase("view.revision");
-    if (before->config != after.config) return false;
-    const auto is_same = [](const views::view_column& a, const views::view_column& b) {
-      return a.name == b.name && a.type == b.type;
+    after.config.erase("view.revision");
+    if (before->config != after.config) return rebuild::none;
+    if (before->state == "FAILED") return rebuild::needed;
+    // Another sample of the same records may give other types, or lack a field. Only a view's types are certain.
+    const bool has_certain_types = std::ranges::all_of(planned.inputs, &views::input_topic::is_view);
+    const auto is_known = [&](const views::view_column& column) {
+      const auto known = std::ranges::find(stored.plan.columns, column.name, &views::view_column::name);
+      return known != stored.plan.columns.end() && (known->type == column.type || !has_certain_types);
     };
-    const bool has_new_columns = !std::ranges::equal(planned.plan.columns, stored->definition.plan.columns, is_same);
-    return before->state == "FAILED" || (has_new_columns && planned.plan.key != views::key_kind::none);
+    const bool can_change = planned.plan.key != views::key_kind::none || views::can_resume(stored, planned);
+    return can_change && !std::ranges::all_of(planned.plan.columns, is_known) ? rebuild::for_new_columns
+                                                                              : rebuild::none;
   }
 
-  result<void> wait_until_current(std::int64_t revision, const views::positions& ends,
+  result<void> wait_until_current(std::int64_t revision, const views::definition& planned,
                                   const std::optional<view_connector>& before) {
     const std::int64_t began_ns = with_.steady_ns();
     const auto has_waited = [&](std::int64_t ms) { return with_.steady_ns() - began_ns > ms * 1'000'000; };
@@ -254,7 +318,8 @@ class view_commands {
       }
       if (!stored && !stored.error().retriable()) return std::unexpected(stored.error());
       if (stored && *stored && (*stored)->definition.revision == revision && (*stored)->progress.is_loaded &&
-          views::count_lag((*stored)->progress.read, ends) == 0 && now->state == "RUNNING") {
+          views::count_lag((*stored)->progress.read, planned.ends) == 0 && now->state == "RUNNING" &&
+          (planned.query.text.contains("${") || (*stored)->definition.query.text == planned.query.text)) {
         break;
       }
       const std::string note = now->state == "STALLED"
@@ -303,8 +368,15 @@ class view_commands {
     MOLDAU_TRY_ASSIGN(const auto started, views::describe_topic(admin_, state_topic));
     if (started && statement_.deletes_topic) MOLDAU_TRY(delete_topic(name_));
     if (started) MOLDAU_TRY(delete_topic(state_topic));
-    with_.note(fmt::format("dropped the view '{}'{}", name_,
-                           started && !statement_.deletes_topic ? "; its topic stays, with the last result" : ""));
+    MOLDAU_TRY_ASSIGN(const auto kept, views::describe_topic(admin_, name_));
+    std::string rest;
+    if (started) {
+      rest = statement_.deletes_topic ? "; the tables of its sinks keep their rows"
+                                      : "; its topic stays, with the last result";
+    } else if (kept && statement_.deletes_topic) {
+      rest = fmt::format("; no state shows that the topic is the view's, so it stays: moldau topic delete {}", name_);
+    }
+    with_.note(fmt::format("dropped the view '{}'{}", name_, rest));
     return {};
   }
 
@@ -362,6 +434,8 @@ class view_commands {
   client::admin admin_;
   sql::read_context reads_;
   const view_connectors& connectors_;
+  /// Set if `define` has returned the stored definition of the same query, because it can't plan it any more.
+  std::optional<error> planning_error_;
 };
 
 }  // namespace
