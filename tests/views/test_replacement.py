@@ -77,6 +77,11 @@ class Replacement(ViewTest):
         self.create("first", "SELECT k, sum(n) AS n FROM base GROUP BY ALL", "CREATE OR REPLACE")
         self.create("second", 'SELECT k, sum(n) AS n FROM "first" GROUP BY ALL')
         self.assertEqual(self.current("second"), [("a", 1), ("b", 2)])
+        self.create("printed", 'SELECT max(n)::VARCHAR AS n FROM "first"')
+        self.create("first", "SELECT k, sum(n)::DOUBLE AS n FROM base GROUP BY ALL", "CREATE OR REPLACE")
+        self.expect("printed", [("2.0",)])
+        self.create("first", "SELECT k, sum(n) AS n FROM base GROUP BY ALL", "CREATE OR REPLACE")
+        self.expect("printed", [("2",)])
         self.assertIn("'second' reads 'first'", self.refusal(
             'CREATE OR REPLACE MATERIALIZED VIEW first AS SELECT k, sum(n) AS n FROM "second" GROUP BY ALL'))
 

@@ -3,7 +3,7 @@
 #define XXH_INLINE_ALL
 #include <xxhash.h>
 
-#include <unordered_map>
+#include <boost/unordered/unordered_flat_map.hpp>
 
 #include "data/json.hpp"
 #include "sql/names.hpp"
@@ -40,7 +40,7 @@ std::vector<result_change> publisher::publish_by_columns(const row_batch& change
                                                          const sql::result_batch& values) const {
   std::vector<result_change> out;
   out.reserve(changes.size());
-  std::unordered_map<std::string_view, std::size_t> places(changes.size());
+  boost::unordered_flat_map<std::string_view, std::size_t, std::hash<std::string_view>> places(changes.size());
   for (std::size_t i = 0; i < changes.size(); ++i) {
     const bool is_only_row = planned_.key_columns.empty();
     out.push_back({is_only_row ? R"({"_id":"0"})" : write_object(values, i, planned_.key_columns), std::nullopt});

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <condition_variable>
 #include <mutex>
+#include <utility>
 
 #include "sql/read_context.hpp"
 
@@ -22,19 +23,29 @@ std::unexpected<error> lost_input(const std::string& cause) {
 
 }  // namespace
 
-result<void> input_reader::add_topic(const input_topic& topic, bool needs_tombstones, std::int64_t now_ms) {
-  topic_state& state = topics_.try_emplace(topic.name, topic_state{topic.id}).first->second;
+void input_reader::add_topic(const input_topic& topic, bool needs_tombstones) {
+  topics_.try_emplace(topic.name, topic_state{topic.id, needs_tombstones});
+}
+
+result<void> input_reader::check_pause() {
+  const std::int64_t now_ms = wall_ms_();
+  // A suspended machine and a frozen process pause the view too, without a new start.
+  if (now_ms - std::exchange(last_poll_ms_, now_ms) < suspect_pause_min_ms) return {};
   const std::int64_t pause_ms = now_ms - progress_.caught_up_ms;
-  if (!needs_tombstones || pause_ms < suspect_pause_min_ms) return {};
-  MOLDAU_TRY(check_topics());
-  MOLDAU_TRY_ASSIGN(const auto configs, read_topic_configs(admin_, topic.name));
-  if (const auto retention_ms = tombstone_retention_ms(configs); retention_ms && pause_ms > *retention_ms)
-    state.purged_before_ms = now_ms - std::max(*retention_ms, suspect_pause_min_ms);
+  for (auto& [name, state] : topics_) {
+    if (!state.needs_tombstones || pause_ms < suspect_pause_min_ms) continue;
+    MOLDAU_TRY(check_topics());
+    MOLDAU_TRY_ASSIGN(const auto configs, read_topic_configs(admin_, name));
+    if (const auto retention_ms = tombstone_retention_ms(configs); retention_ms && pause_ms > *retention_ms)
+      state.purged_before_ms = now_ms - std::max(*retention_ms, suspect_pause_min_ms);
+    last_records_.clear();
+  }
   return {};
 }
 
 result<void> input_reader::start(client::consumer_options options) {
   if (topics_.empty()) return {};
+  MOLDAU_TRY(check_pause());
   options.group_id.reset();
   options.instance_id.reset();
   options.auto_commit = false;
@@ -82,6 +93,7 @@ result<std::vector<client::record_batch>> input_reader::poll(std::chrono::millis
     MOLDAU_TRY(explain_lost_position(polled.error()));
     return std::unexpected(polled.error());
   }
+  MOLDAU_TRY(check_pause());
   for (const client::record_batch& batch : polled->batches) {
     const auto purged_before_ms = topics_.at(batch.topic()).purged_before_ms;
     if (!purged_before_ms) continue;

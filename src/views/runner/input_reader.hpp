@@ -1,6 +1,7 @@
 #pragma once
 
 #include <chrono>
+#include <functional>
 #include <map>
 #include <optional>
 #include <stop_token>
@@ -16,11 +17,11 @@ namespace moldau::views {
 class input_reader {
  public:
   /// The caller moves `progress.read` past each record that it has processed. The references must outlive the reader.
-  input_reader(client::admin& admin, progress& progress, std::stop_token stop)
-      : admin_(admin), progress_(progress), stop_(std::move(stop)) {}
+  input_reader(client::admin& admin, progress& progress, std::function<std::int64_t()> wall_ms, std::stop_token stop)
+      : admin_(admin), progress_(progress), wall_ms_(std::move(wall_ms)), stop_(std::move(stop)) {}
 
   /// `needs_tombstones`: an input of this topic is `latest` or `lookup`.
-  [[nodiscard]] result<void> add_topic(const input_topic& topic, bool needs_tombstones, std::int64_t now_ms);
+  void add_topic(const input_topic& topic, bool needs_tombstones);
   [[nodiscard]] result<void> start(client::consumer_options options);
 
   /// It only waits for the timeout if there are no topics.
@@ -36,6 +37,7 @@ class input_reader {
  private:
   struct topic_state {
     topic_id id;
+    bool needs_tombstones = false;
     /// Set after a pause so long that compaction may have removed tombstones from before this time.
     std::optional<std::int64_t> purged_before_ms = {};
   };
@@ -45,12 +47,16 @@ class input_reader {
   };
 
   [[nodiscard]] result<std::vector<topic_partition>> check_topics();
+  /// Sets `purged_before_ms` if the view hasn't caught up for longer than a topic keeps its tombstones.
+  [[nodiscard]] result<void> check_pause();
   [[nodiscard]] result<void> check_gap(const topic_partition& partition, offset next, std::int64_t purged_before_ms);
   [[nodiscard]] result<void> explain_lost_position(const error& why);
 
   client::admin& admin_;
   progress& progress_;
+  std::function<std::int64_t()> wall_ms_;
   std::stop_token stop_;
+  std::int64_t last_poll_ms_ = 0;
   std::map<std::string, topic_state, std::less<>> topics_;
   std::optional<client::consumer> consumer_;
   std::size_t assigned_ = 0;

@@ -2,12 +2,40 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+
 #include "records/view_header.hpp"
+#include "sql/inference.hpp"
 #include "views/runner/value_kinds.hpp"
 
 namespace moldau::views {
 
 using effect = input_record::effect;
+
+namespace {
+
+/// Values of the new type may fit the old one, but an ad-hoc query would give other results for them.
+std::string find_new_type(const definition& of, std::size_t input, const records::view_types& now) {
+  const view_input& planned = of.plan.inputs[input];
+  const sql::topic_layout& layout = *of.inputs[input].layout;
+  // Only then has the view's header given the columns, and a rebuild finds all of its rows.
+  if (!planned.request.is_plain_name || planned.mode != input_mode::latest ||
+      layout.values.form != records::form::detect)
+    return {};
+  sql::type_inference inferred;
+  inferred.add_schema(now.value);
+  const sql::column row = inferred.to_column();
+  for (const std::string& field : list_used_fields(of, input)) {
+    const auto before = std::ranges::find(layout.columns, field, &sql::column::field);
+    const auto after = std::ranges::find(row.children, field, &sql::column::field);
+    if (before == layout.columns.end() || after == row.children.end()) continue;
+    if (sql::type_text(*before) != sql::type_text(*after))
+      return fmt::format("the column {} has the type {} now", sql::quote_name(field), sql::type_text(*after));
+  }
+  return {};
+}
+
+}  // namespace
 
 std::vector<input_record> keep_removals(const plan& of, std::span<const input_record> changes) {
   std::vector<input_record> out;
@@ -58,8 +86,13 @@ result<void> step_decoder::add_record(const client::record_batch& batch, const r
                                       std::span<const std::size_t> inputs) {
   step_record& added = records_.emplace_back(step_record{.batch = &batch, .record = &record, .begin = changes_.size()});
   for (const std::size_t input : inputs) {
-    MOLDAU_TRY(check_view_columns(input, batch.partition(), record));
+    MOLDAU_TRY_ASSIGN(std::string new_type, check_view_columns(input, batch.partition(), record));
     auto done = add_change(input, batch.partition(), record);
+    if (!new_type.empty()) {
+      added.fault = std::move(new_type);
+      added.is_misfit = added.is_valid = true;
+      continue;
+    }
     const bool has_row = done && changes_.back().kind == effect::row;
     const sql::column* const lost = has_row ? inputs_[input].rows.lost_column() : nullptr;
     if (lost != nullptr && is_after_creation(input, batch.partition(), record)) {
@@ -90,7 +123,8 @@ result<void> step_decoder::add_record(const client::record_batch& batch, const r
   return {};
 }
 
-result<void> step_decoder::check_view_columns(std::size_t input, partition_id partition, const record_view& record) {
+result<std::string> step_decoder::check_view_columns(std::size_t input, partition_id partition,
+                                                     const record_view& record) {
   const auto header = records::find_view_header(record.headers);
   const view_input& planned = definition_.plan.inputs[input];
   const bool reads_changes = planned.mode == input_mode::records && !planned.request.is_plain_name;
@@ -107,6 +141,7 @@ result<void> step_decoder::check_view_columns(std::size_t input, partition_id pa
                                                      "{}; change this query to use its new columns",
                                                      topic, sql::quote_name(field)));
     }
+    if (std::string change = find_new_type(definition_, input, *types); !change.empty()) return change;
   }
   inputs_[input].view_header = *header;
   return {};

@@ -58,8 +58,10 @@ class step_decoder {
 
   [[nodiscard]] result<void> add_record(const client::record_batch& batch, const record_view& record,
                                         std::span<const std::size_t> inputs);
-  /// Fails if the input is a view that has been replaced, and now lacks a column that the query reads.
-  [[nodiscard]] result<void> check_view_columns(std::size_t input, partition_id partition, const record_view& record);
+  /// Fails if the input is a view that has been replaced, and now lacks a column that the query reads. Returns a
+  /// sentence if such a column has another type now.
+  [[nodiscard]] result<std::string> check_view_columns(std::size_t input, partition_id partition,
+                                                       const record_view& record);
   [[nodiscard]] result<void> add_change(std::size_t input, partition_id partition, const record_view& record);
   [[nodiscard]] bool is_after_creation(std::size_t input, partition_id partition, const record_view& record) const;
 

@@ -55,8 +55,8 @@ class view_loop {
         committed_(progress_.read),
         decoder_(view),
         overwritten_(view, options.consumer, options.stop),
-        streams_(admin, progress_, options.stop),
-        lookups_(admin, progress_, options.stop) {}
+        streams_(admin, progress_, options.wall_ms, options.stop),
+        lookups_(admin, progress_, options.wall_ms, options.stop) {}
 
   result<void> run() {
     auto done = run_until_stopped();
@@ -92,7 +92,7 @@ class view_loop {
         needs_tombstones |= view_.plan.inputs[i].mode != input_mode::records;
       }
       if (topic.is_view && !is_only_lookup && view_.plan.key != key_kind::none) input_views_.insert(topic.name);
-      MOLDAU_TRY((is_only_lookup ? lookups_ : streams_).add_topic(topic, needs_tombstones, options_.wall_ms()));
+      (is_only_lookup ? lookups_ : streams_).add_topic(topic, needs_tombstones);
     }
     MOLDAU_TRY(lookups_.start(options_.consumer));
     MOLDAU_TRY(streams_.start(options_.consumer));
