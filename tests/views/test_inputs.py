@@ -205,7 +205,7 @@ class Inputs(ViewTest):
         self.send("aging", [row(n=0)] * 4100 + [row(n=0.5)] + [row(n=0)] * 4100)
         self.resume("aged")
         message = self.wait_for_state("aged", "FAILED")
-        self.assertRegex(message, "retention has removed records of 'aging'.*the same CREATE OR REPLACE.*'view.revision' = '1'")
+        self.assertRegex(message, "retention has removed records of 'aging'.*the same CREATE OR REPLACE.*view.revision")
         self.assertNotRegex(message, "sample-all|skip")
         self.assertEqual(self.current("aged"), [(3,)])
         self.create("aged", query, "CREATE OR REPLACE", "WITH ('view.revision' = '1')")

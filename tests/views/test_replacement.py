@@ -115,6 +115,12 @@ class Replacement(ViewTest):
         self.send("own", [row(k="a", n=8)])
         self.expect("unkeyed", [(1,), (2,), (99,), (4,), (8,)])
 
+    def test_retention_on_the_topic_of_a_view_with_a_key_stops_it(self):
+        self.send("rare", [row(n=1)])
+        self.create("expiring", "SELECT sum(n) AS n FROM rare")
+        self.tool("topic", "alter", "expiring", "-c", "cleanup.policy=compact,delete")
+        self.assertIn("needs cleanup.policy=compact", self.wait_for_state("expiring", "FAILED"))
+
     def test_a_view_goes_on_after_a_restore(self):
         self.send("saved", [row(n=1), row(n=2)])
         self.create("saving", "SELECT sum(n) AS n FROM saved")

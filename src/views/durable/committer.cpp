@@ -324,18 +324,30 @@ result<void> committer::check_own_topics() {
   return {};
 }
 
+result<void> committer::check_result_policy() {
+  if (in_.view.plan.key == key_kind::none) return {};
+  MOLDAU_TRY_ASSIGN(const auto configs, read_topic_configs(in_.admin, in_.options.name));
+  if (configs.empty() || configs.at("cleanup.policy") == "compact") return {};
+  return fail(errc::invalid_request,
+              fmt::format("the view's topic '{}' needs cleanup.policy=compact, or retention removes its rows; set that "
+                          "again, and run CREATE OR REPLACE MATERIALIZED VIEW",
+                          in_.options.name));
+}
+
 result<void> committer::observe(const progress& reached, std::uint64_t records_read) {
   report_.records_read = records_read;
+  is_behind_ = in_.options.loop.wall_ms() - reached.caught_up_ms > sql::view_delay_max_ms;
   report_if_due();
   if (transaction_ || !unsent_.empty() || in_.options.loop.steady_ms() < next_check_ms_) return {};
   next_check_ms_ = in_.options.loop.steady_ms() + report_interval_ms;
+  // A heartbeat would create a deleted state topic again.
+  MOLDAU_TRY(check_own_topics());
   if (in_.options.loop.steady_ms() >= next_input_check_ms_) {
+    MOLDAU_TRY(check_result_policy());
     const std::string cause = sql::describe_stopped_input(in_.reads, in_.admin, input_views_);
     stale_note_ = cause.empty() ? "" : "the view isn't up to date, because " + cause;
     next_input_check_ms_ = in_.options.loop.steady_ms() + input_check_interval_ms;
   }
-  // A heartbeat would create a deleted state topic again.
-  MOLDAU_TRY(check_own_topics());
   if (committed_.is_loaded || in_.view.plan.key == key_kind::none) MOLDAU_TRY(overwrite_foreign_results(reached));
   in_.status.refresh(reached.caught_up_ms);
   return {};
@@ -345,8 +357,10 @@ void committer::report_if_due() {
   const std::int64_t now_ms = in_.options.loop.steady_ms();
   if (now_ms < next_report_ms_) return;
   next_report_ms_ = now_ms + report_interval_ms;
-  report_.note = !committed_.is_loaded            ? "the view is reading the records that existed at its creation"
-                 : !stale_note_.empty()           ? stale_note_
+  report_.note = !committed_.is_loaded  ? "the view is reading the records that existed at its creation"
+                 : !stale_note_.empty() ? stale_note_
+                 : is_behind_
+                     ? "the view hasn't caught up with its inputs for over 30 s; restart it if its lag never falls"
                  : committed_.skipped_records > 0 ? "the view has skipped bad records"
                                                   : "";
   report_.is_owner = true;

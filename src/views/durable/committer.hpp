@@ -69,6 +69,8 @@ class committer final : public destination {
   [[nodiscard]] result<void> commit_transaction(progress reached);
   [[nodiscard]] result<void> erase_rows(std::string from, const std::string& to);
   [[nodiscard]] result<void> erase_held_rows();
+  /// Retention would remove the rows that haven't changed for long.
+  [[nodiscard]] result<void> check_result_policy();
   void report_if_due();
 
   parts in_;
@@ -93,6 +95,7 @@ class committer final : public destination {
   std::vector<std::string> input_views_;
   /// Set while one of them, or a view that they read, isn't up to date.
   std::string stale_note_;
+  bool is_behind_ = false;
   std::int64_t next_input_check_ms_ = 0;
   std::int64_t next_report_ms_ = 0;
   std::int64_t next_check_ms_ = 0;

@@ -15,9 +15,13 @@ result<std::string> find_missing_records(client::admin& admin, const stored_view
   const input_topic& input = after.inputs[index];
   const auto known = std::ranges::find(before.definition.inputs, input.name, &input_topic::name);
   if (known == before.definition.inputs.end()) return "";
-  if (known->id != input.id) return fmt::format("'{}' was deleted and created again", input.name);
   // A view without a key keeps its rows.
-  const positions& needed = can_resume(before.definition, after) ? before.progress.read : before.definition.begins;
+  const bool resumes = can_resume(before.definition, after);
+  if (known->id != input.id) {
+    return fmt::format("'{}' was deleted and created again{}", input.name,
+                       resumes ? " (if it has the old records again, their rows would be written twice)" : "");
+  }
+  const positions& needed = resumes ? before.progress.read : before.definition.begins;
   const bool has_moved = std::ranges::any_of(after.begins, [&](const auto& begin) {
     const auto first = needed.find(begin.first);
     return begin.first.topic == input.name && begin.second > (first == needed.end() ? offset(0) : first->second);
