@@ -38,6 +38,7 @@ std::int64_t query_wall_ms() {
 result<json> run_page_query(const options& settings, const json& request, const parameters& given, std::FILE* channel) {
   std::vector<std::string> warnings;
   MOLDAU_TRY_ASSIGN(sql::read_options reading, make_read_options(settings, given));
+  reading.wall_ms = query_wall_ms;
   reading.on_warning = [&](std::string_view sentence) { warnings.push_back(to_page_message(std::string(sentence))); };
   // The consumers and the result need memory too.
   const std::uint64_t engine_bytes = request.at("memory_bytes").get<std::uint64_t>() / 4 * 3;

@@ -30,6 +30,8 @@ struct read_options {
   bool (*holds_secrets)(const record_view&) = nullptr;
   /// A value for which it returns true has no part in the columns' types. It may be empty.
   std::function<bool(std::string_view topic, const connect::typed_value&)> is_bad_sample = {};
+  /// The time since 1970. Without it, a query doesn't notice that a view's heartbeats have stopped.
+  std::function<std::int64_t()> wall_ms = {};
 };
 
 }  // namespace moldau::sql

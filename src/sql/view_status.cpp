@@ -4,7 +4,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <chrono>
 #include <ctime>
 
 #include "moldau/connect/config.hpp"
@@ -15,15 +14,11 @@ namespace moldau::sql {
 namespace {
 
 /// Completes "the view ...". Empty if it keeps up with its inputs, or is still loading.
-std::string describe_problem(const view_status& of) {
+std::string describe_problem(const view_status& of, const read_options& with) {
   // The other lines have the remedies, which are for the view's owner.
   if (!of.problem.empty()) return of.problem.substr(0, of.problem.find('\n'));
-  const std::chrono::sys_time current{std::chrono::milliseconds(of.current_ms)};
-  // A query runs on the machine's clock, as its `now()` does.
-  if (of.is_loading || of.current_ms == 0 ||
-      std::chrono::system_clock::now() - current <= std::chrono::milliseconds(view_delay_max_ms)) {
+  if (of.is_loading || of.current_ms == 0 || !with.wall_ms || with.wall_ms() - of.current_ms <= view_delay_max_ms)
     return {};
-  }
   return fmt::format("is stalled, is too slow or has no worker; it last caught up at {:%F %T} UTC",
                      fmt::gmtime(std::time_t{of.current_ms / 1000}));
 }
@@ -68,7 +63,7 @@ std::string describe_stopped_input(read_context& context, client::admin& admin, 
   std::vector<std::string> names(views.begin(), views.end());
   for (std::size_t i = 0; i < names.size(); ++i) {
     const view_status status = read_view_status(context, admin, names[i]).value_or(view_status());
-    if (const std::string problem = describe_problem(status); !problem.empty())
+    if (const std::string problem = describe_problem(status, context.options()); !problem.empty())
       return fmt::format("it depends on the view '{}', which {}", names[i], problem);
     for (const std::string& input : status.input_views) {
       if (std::ranges::count(names, input) == 0) names.push_back(input);
@@ -80,7 +75,7 @@ std::string describe_stopped_input(read_context& context, client::admin& admin, 
 void warn_of_stale_view(read_context& context, client::admin& admin, const std::string& topic) {
   // The right to read the view is enough for a query.
   const view_status status = read_view_status(context, admin, topic).value_or(view_status());
-  const std::string problem = describe_problem(status);
+  const std::string problem = describe_problem(status, context.options());
   const std::string cause = !problem.empty()    ? "it " + problem
                             : status.is_loading ? "it is still reading the records that existed at its creation"
                                                 : describe_stopped_input(context, admin, status.input_views);

@@ -15,6 +15,7 @@
 #include "cli/sql/sql_printer.hpp"
 #include "cli/sql/sql_shell.hpp"
 #include "cli/sql/view_commands.hpp"
+#include "cli/text/table.hpp"
 #include "sql/names.hpp"
 #include "sql/session.hpp"
 #include "views/statements/view_syntax.hpp"
@@ -112,6 +113,7 @@ class sql_runner {
         .skips_bad_records = arguments_.skips_bad_records,
         .on_progress = [this](std::uint64_t done, std::uint64_t total) { printer_.show_progress(done, total); },
         .on_warning = [](std::string_view sentence) { io::note(printable_lines(std::string(sentence))); }};
+    options.wall_ms = io::wall_ms;
     MOLDAU_TRY_ASSIGN(client::properties properties, in_.client_properties());
     options_reader reader;
     reader.read(properties, options.consumer);

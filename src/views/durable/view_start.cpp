@@ -55,7 +55,10 @@ class view_start {
       : options_(options),
         state_topic_(sql::view_state_topic(options.name)),
         admin_(std::move(admin)),
-        reads_({.consumer = options.loop.consumer, .registry = options.registry, .on_warning = options.warn},
+        reads_({.consumer = options.loop.consumer,
+                .registry = options.registry,
+                .on_warning = options.warn,
+                .wall_ms = options.loop.wall_ms},
                options.loop.stop),
         loop_(options.loop) {
     loop_.warn = options.warn;
