@@ -79,6 +79,9 @@ TEST(ViewPlan, AStarSelectsTheFieldsAndACapturedTableKeepsItsPrimaryKey) {
   };
   EXPECT_EQ(describe("SELECT * FROM e WHERE _offset <> ''", false), "a b key: none");
   EXPECT_EQ(describe("SELECT * FROM (SELECT _offset, a FROM e)", false), "_offset a key: none");
+  EXPECT_EQ(describe("SELECT *, _offset FROM e", false), "a b _offset key: none");
+  EXPECT_EQ(describe("SELECT _offset, * FROM e", false), "_offset a b key: none");
+  EXPECT_EQ(describe("SELECT e.*, _offset AS place FROM e", false), "a b place key: none");
   EXPECT_EQ(describe("FROM latest('o')", false), "_key a b key: _key");
   EXPECT_EQ(describe("FROM latest('o')", true), "a b key: a");
   EXPECT_EQ(describe("SELECT * FROM latest('o') o LEFT JOIN latest('u') u ON o.b = u.a", true), "a b a_1 b_1 key: a");
@@ -98,6 +101,16 @@ TEST(ViewPlan, SaysWhichStateGrowsForEver) {
         "SELECT a, name FROM e JOIN (VALUES (1, 'one')) v(a, name) USING (a)", "SELECT sum(a), max(b) FROM e",
         "SELECT e.a FROM e JOIN c USING (a) WHERE date_diff('day', e.t, now()) < 2 AND c.t > ago(INTERVAL 1 HOUR)"}) {
     EXPECT_THAT(plan_query(bounded).value().explanation, testing::Not(grows)) << bounded;
+  }
+}
+
+TEST(ViewPlan, KeepsALimitedRankWithoutRecomputingItsGroup) {
+  for (const char* const function : {"rank", "dense_rank"}) {
+    const plan planned =
+        plan_query(fmt::format("SELECT a, b FROM e QUALIFY {}() OVER (PARTITION BY a ORDER BY b) = 1", function))
+            .value();
+    EXPECT_THAT(planned.explanation, Contains(HasSubstr("top 1 with ties")));
+    EXPECT_EQ(planned.key, key_kind::row_id);
   }
 }
 

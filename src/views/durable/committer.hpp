@@ -1,5 +1,6 @@
 #pragma once
 
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
@@ -7,6 +8,7 @@
 #include "moldau/client/transaction.hpp"
 #include "views/durable/durable_view.hpp"
 #include "views/durable/local_store.hpp"
+#include "views/durable/status_writer.hpp"
 
 namespace moldau::views {
 
@@ -32,13 +34,14 @@ class committer final : public destination {
     client::producer& producer;
     sql::read_context& reads;
     local_store& store;
+    status_writer& status;
   };
 
   /// `header` is the text of the view's header. `start` is the last commit, or the first progress of a new definition.
   committer(parts with, std::string header, topic_id state_topic, const progress& start);
 
-  /// Commits a new definition, and cleans up after earlier definitions, loads and aborted commits.
-  [[nodiscard]] result<void> begin(bool is_new);
+  /// Commits a new or amended definition, and cleans up after earlier definitions, loads and aborted commits.
+  [[nodiscard]] result<void> begin(bool has_new_definition);
   /// Fails if one of the view's two topics has been deleted.
   [[nodiscard]] result<void> check_own_topics();
   /// Saves the store if it has no uncommitted change.
@@ -59,11 +62,15 @@ class committer final : public destination {
   [[nodiscard]] result<void> send_result(std::string_view key, std::optional<std::string_view> value,
                                          std::string_view types);
   [[nodiscard]] result<void> overwrite_aborted_results();
+  /// Call it between transactions.
+  [[nodiscard]] result<void> overwrite_foreign_results(const progress& reached);
   [[nodiscard]] result<void> send_definition(bool is_loaded);
   [[nodiscard]] result<void> publish_held_rows();
   [[nodiscard]] result<void> commit_transaction(progress reached);
   [[nodiscard]] result<void> erase_rows(std::string from, const std::string& to);
   [[nodiscard]] result<void> erase_held_rows();
+  /// Retention would remove the rows that haven't changed for long.
+  [[nodiscard]] result<void> check_result_policy();
   void report_if_due();
 
   parts in_;
@@ -73,13 +80,22 @@ class committer final : public destination {
   progress committed_;
   /// The result's rows until the view is loaded.
   prefixed_state held_;
+  /// For a view on other views: each key's last change since the commit. Earlier ones would show consumers a result
+  /// for half of an input's commit.
+  std::map<std::string, std::optional<std::string>> unsent_;
   std::optional<client::transaction> transaction_;
   /// The changelog's offset after the last commit of this process.
   std::optional<offset> position_;
+  /// The end that the result's topic has if only this view writes to it, including the open transaction's marker.
+  offset result_end_;
+  bool has_sent_results_ = false;
+  /// No other writer's record before this offset is still to be corrected.
+  offset checked_end_;
   view_report report_;
   std::vector<std::string> input_views_;
-  /// Set while one of them, or a view that they read, has stopped.
+  /// Set while one of them, or a view that they read, isn't up to date.
   std::string stale_note_;
+  bool is_behind_ = false;
   std::int64_t next_input_check_ms_ = 0;
   std::int64_t next_report_ms_ = 0;
   std::int64_t next_check_ms_ = 0;

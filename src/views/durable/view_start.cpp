@@ -3,9 +3,12 @@
 #include <algorithm>
 
 #include "records/view_header.hpp"
+#include "sql/partition_reader.hpp"
 #include "sql/view_table.hpp"
 #include "views/durable/committer.hpp"
 #include "views/durable/durable_view.hpp"
+#include "views/durable/status_writer.hpp"
+#include "views/runner/replacement.hpp"
 #include "views/runner/stored_view.hpp"
 #include "views/runner/value_kinds.hpp"
 
@@ -52,7 +55,10 @@ class view_start {
       : options_(options),
         state_topic_(sql::view_state_topic(options.name)),
         admin_(std::move(admin)),
-        reads_({.consumer = options.loop.consumer, .registry = options.registry, .on_warning = options.warn},
+        reads_({.consumer = options.loop.consumer,
+                .registry = options.registry,
+                .on_warning = options.warn,
+                .wall_ms = options.loop.wall_ms},
                options.loop.stop),
         loop_(options.loop) {
     loop_.warn = options.warn;
@@ -66,8 +72,12 @@ class view_start {
     if (why.retriable() || why.code == errc::producer_fenced || why.code == errc::cancelled) return;
     if (const auto topic = describe_topic(admin_, state_topic_); !topic || !*topic) return;
     if (const auto owns = check_still_owner(); !owns && owns.error().code == errc::producer_fenced) return;
-    if (const auto done = write_failure(as_bytes(why.message)); !done)
-      options_.warn("queries of the view won't know that it has stopped: " + done.error().message);
+    publish_problem("has stopped: " + why.message);
+  }
+
+  /// Tells the view's readers that it is paused, if this process has run it.
+  void publish_pause() {
+    if (status_) publish_problem("is paused");
   }
 
   result<void> run() {
@@ -89,14 +99,23 @@ class view_start {
                       read_stored_view(reads_, admin_, options_.name, client::isolation::read_uncommitted));
     if (stored && stored->progress.owner != options_.owner) MOLDAU_TRY(claim(producer, stored->progress));
     MOLDAU_TRY_ASSIGN(const sql::view_status status, sql::read_view_status(reads_, admin_, options_.name));
-    if (!status.failure.empty()) MOLDAU_TRY(write_failure(std::nullopt));
+    MOLDAU_TRY(open_status(status.current_ms));
+    if (!status.problem.empty()) MOLDAU_TRY(status_->publish(""));
     const bool is_widened = std::exchange(needs_rebuild_, false);
-    const bool is_new = is_widened || !stored || stored->definition.query != options_.query ||
-                        stored->definition.revision < options_.revision;
+    bool is_new = is_widened || !stored || stored->definition.revision < options_.revision;
+    const bool has_new_query = !is_new && stored->definition.query != options_.query;
+    if (has_new_query) {
+      MOLDAU_TRY(define(nullptr));
+      is_new = !has_same_plan(stored->definition, *defined_);
+      if (is_new) MOLDAU_TRY(check_history(admin_, options_.name, *stored, *defined_));
+      if (!is_new) stored->definition.query = options_.query;
+    }
     if (is_new) {
       MOLDAU_TRY_ASSIGN(stored, create(stored, is_widened));
+    } else if (stored->is_copy) {
+      MOLDAU_TRY(check_copy(*stored));
     }
-    const auto& [view, start] = *stored;
+    const auto& [view, start, is_copy] = *stored;
     MOLDAU_TRY(check_topic_names(view));
     if (!options_.dead_letter_topic.empty()) MOLDAU_TRY(ensure_topic({.name = options_.dead_letter_topic}));
 
@@ -107,10 +126,11 @@ class view_start {
     MOLDAU_TRY(restore(store, state_topic.id));
     prefixed_state state(store, operator_prefix(start.generation));
     MOLDAU_TRY_ASSIGN(dataflow operators, dataflow::open(view.plan, state, options_.limits));
-    committer output({options_, view, admin_, producer, reads_, store},
+    committer output({options_, view, admin_, producer, reads_, store, *status_},
                      make_view_header(options_.name, view.plan, operators.outputs()), state_topic.id, start);
     MOLDAU_TRY(output.check_own_topics());
-    MOLDAU_TRY(output.begin(is_new));
+    MOLDAU_TRY(ensure_result_topic(view.plan));
+    MOLDAU_TRY(output.begin(is_new || has_new_query || is_copy));
     auto done = run_view_loop(view, start, operators, output, admin_, loop_);
     // A new start restores a damaged database, but would read the same damaged batch or row again.
     if (!done && done.error().code == errc::corrupt_message && store.status()) done.error().code = errc::malformed;
@@ -120,16 +140,19 @@ class view_start {
   }
 
  private:
-  /// It is outside of the view's transactions, because one of them may be the cause.
-  result<void> write_failure(std::optional<bytes_view> message) {
+  result<void> open_status(std::int64_t current_ms) {
+    if (status_) return {};
     client::producer_options chosen = options_.producer;
     chosen.transactional_id = {};
     MOLDAU_TRY_ASSIGN(client::producer producer, client::producer::make(std::move(chosen)));
-    MOLDAU_TRY(reads_.wait(producer.send({.topic = state_topic_,
-                                          .partition = sql::view_failure_partition,
-                                          .key = as_bytes(std::string_view("failure")),
-                                          .value = message})));
+    status_.emplace(std::move(producer), state_topic_, current_ms);
     return {};
+  }
+
+  void publish_problem(const std::string& problem) {
+    result<void> done = open_status(0);
+    if (done) done = status_->publish(problem);
+    if (!done) options_.warn("queries of the view won't know why it isn't running: " + done.error().message);
   }
 
   /// With an `earlier` definition of the same query, the types come from all records that the view wouldn't skip.
@@ -187,7 +210,9 @@ class view_start {
       return stop(fmt::format("other records have another kind of value there. To read both as JSON, {}", remedy));
     if (!is_replaceable) return stop(remedy);
     MOLDAU_TRY_ASSIGN(const std::string loss, find_loss(view, *defined_, has_records));
-    if (!loss.empty()) return stop(fmt::format("the view isn't rebuilt automatically, because {}; {}", loss, remedy));
+    const std::string consent = fmt::format("; add WITH ('view.revision' = '{}') to accept that", view.revision + 1);
+    if (!loss.empty())
+      return stop(fmt::format("the view isn't rebuilt automatically, because {}; {}", loss, remedy + consent));
     options_.warn("the view is built again with wider types, because " + cause);
     needs_rebuild_ = needs_restart_ = true;
     return {};
@@ -238,17 +263,66 @@ class view_start {
     MOLDAU_TRY(define(before && before->definition.query == options_.query ? &before->definition : nullptr));
     MOLDAU_TRY_ASSIGN(const bool has_records, check_result_topic(admin_, options_.name, before));
     if (has_records) MOLDAU_TRY(check_replacement(options_.name, before->definition, *defined_));
-    const char* const policy = defined_->plan.key == key_kind::none ? "delete" : "compact";
-    MOLDAU_TRY_ASSIGN(const auto topic,
-                      ensure_topic({.name = options_.name, .partitions = 1, .configs = {{"cleanup.policy", policy}}}));
+    if (before) MOLDAU_TRY(check_cycle(reads_, admin_, options_.name, *defined_));
+    if (!has_records) MOLDAU_TRY(take_over_empty_topic(defined_->plan));
+    MOLDAU_TRY_ASSIGN(const auto topic, ensure_result_topic(defined_->plan));
+    MOLDAU_TRY_ASSIGN(const sql::offset_range results, list_range(admin_, {options_.name, partition_id(0)}));
     if (topic.partitions.size() > 1)
       options_.warn(fmt::format("the view writes only the first partition of '{}'", options_.name));
     stored_view out{*defined_, initial_progress(*defined_)};
     out.progress.result_topic = topic.id;
+    out.progress.result_end = results.end;
     out.progress.owner = options_.owner;
     if (before) out.progress.generation = before->progress.generation + 1;
     if (has_records && can_resume(before->definition, out.definition)) resume(*before, is_widened, out);
     return out;
+  }
+
+  static std::string cleanup_policy(const plan& of) { return of.key == key_kind::none ? "delete" : "compact"; }
+
+  result<client::described_topic> ensure_result_topic(const plan& of) {
+    return ensure_topic({.name = options_.name, .partitions = 1, .configs = {{"cleanup.policy", cleanup_policy(of)}}});
+  }
+
+  /// The consumer of a sink may have created the topic with the brokers' defaults.
+  result<void> take_over_empty_topic(const plan& of) {
+    // That consumer may also win the race to create it.
+    if (const auto made = ensure_result_topic(of); !made && made.error().code != errc::invalid_request)
+      return std::unexpected(made.error());
+    MOLDAU_TRY_ASSIGN(const auto configs, read_topic_configs(admin_, options_.name));
+    if (configs.empty() || configs.at("cleanup.policy") == cleanup_policy(of)) return {};
+    const client::config_resource resource{.name = options_.name};
+    const client::config_change change{.name = "cleanup.policy", .value = cleanup_policy(of)};
+    MOLDAU_TRY_ASSIGN(const auto outcomes, admin_.alter_configs({{resource, {change}}}).get());
+    // Without the right to alter it, `ensure_topic` names the setting.
+    if (!outcomes.at(resource)) return {};
+    // The brokers learn of the change a moment later, so the next start checks it.
+    MOLDAU_TRY_ASSIGN(const auto altered, read_topic_configs(admin_, options_.name));
+    if (altered.empty() || altered.at(change.name) == change.value) return {};
+    return fail(errc::leader_not_available, fmt::format("the topic '{}' isn't ready yet", options_.name));
+  }
+
+  /// A backup or a mirror takes each partition at its own moment, so it may have only a part of a commit.
+  result<void> check_copy(const stored_view& copy) {
+    MOLDAU_TRY_ASSIGN(const auto topic, describe_topic(admin_, options_.name));
+    if (!topic) return {};
+    MOLDAU_TRY_ASSIGN(const sql::offset_range results, list_range(admin_, {options_.name, partition_id(0)}));
+    const offset expected = copy.progress.result_end;
+    // The copy may lack the last marker.
+    bool is_whole = results.end + 1 >= expected;
+    const sql::offset_range later{results.partition, std::max(results.begin, expected), results.end};
+    MOLDAU_TRY(sql::for_each_record(reads_, later, [&](const record_view&) -> result<void> {
+      is_whole = false;
+      return {};
+    }));
+    if (is_whole) return {};
+    const std::string remedy =
+        copy.definition.plan.key == key_kind::none
+            ? fmt::format("run DROP MATERIALIZED VIEW {} DELETE TOPIC, and create it again",
+                          sql::quote_name(options_.name))
+            : "CREATE OR REPLACE MATERIALIZED VIEW builds it again from the records that exist now";
+    return fail(errc::invalid_request,
+                "the view's topic and its state were copied at different commits, by a backup or a mirror; " + remedy);
   }
 
   /// A view without a key goes on after the records whose rows it has written. It reads its lookup tables again.
@@ -346,6 +420,7 @@ class view_start {
   sql::read_context reads_;
   loop_options loop_;
   std::optional<definition> defined_;
+  std::optional<status_writer> status_;
   bool needs_restart_ = false;
   bool needs_rebuild_ = false;
   std::int64_t next_report_ms_ = 0;
@@ -369,6 +444,7 @@ result<void> run_durable_view(const durable_options& options) {
   do {
     const result<void> done = start.run();
     if (!done) start.publish_failure(done.error());
+    if ((done || done.error().code == errc::cancelled) && options.is_paused()) start.publish_pause();
     MOLDAU_TRY(done);
     earlier = total;
     current.was_owner = true;
