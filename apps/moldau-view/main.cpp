@@ -1,6 +1,6 @@
 // Runs one materialized view for a Connect worker. Standard input is a socket to the worker, with a JSON object on each
 // line: one request comes in, and reports, warnings and a last error go out. The view stops when that input ends.
-// A byte before that end means that the user has paused it.
+// Before that end, the byte 'p' means that the user has paused it, and 'd' that its connector was deleted.
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -80,7 +80,7 @@ result<void> read_clients(const json& request, views::durable_options& to) {
   return {};
 }
 
-result<void> run_request(const json& request, const std::stop_token& stop, const std::atomic<bool>& is_paused) {
+result<void> run_request(const json& request, const std::stop_token& stop, const std::atomic<char>& cause) {
   const connect::settings config({}, request.at("config"));
   const auto text = [&](std::string_view name) { return std::string(connect::detail::trim(config.text(name))); };
   const auto size = [&](std::string_view name) { return static_cast<std::size_t>(config.integer(name)); };
@@ -92,6 +92,7 @@ result<void> run_request(const json& request, const std::stop_token& stop, const
                 .value_type = text("view.value.type"),
                 .samples_all = config.flag("view.sample.all")},
       .revision = config.integer("view.revision"),
+      .discarded_ms = connect::detail::parse<std::int64_t>(text("view.discard.history")).value_or(0),
       .owner = request.at("owner"),
       .was_owner = request.at("was_owner"),
       .skips_bad_records = text("errors.tolerance") == "all",
@@ -114,7 +115,10 @@ result<void> run_request(const json& request, const std::stop_token& stop, const
                             {"commits", report.commits}});
           },
       .warn = send_warning,
-      .is_paused = [&is_paused] { return is_paused.load(); }};
+      .describe_stop = [&cause]() -> std::string {
+        if (cause == 'd') return "no longer runs: its connector was deleted";
+        return cause == 'p' ? "is paused" : "";
+      }};
   MOLDAU_TRY(read_clients(request, options));
   return views::run_durable_view(options);
 }
@@ -129,20 +133,20 @@ int run_view_process() {
   // The worker gets a terminal's Ctrl-C too, and then stops the view.
   std::signal(SIGINT, SIG_IGN);
   std::stop_source stop;
-  std::atomic<bool> is_paused = false;
-  std::thread([&stop, &is_paused] {
-    char unused = 0;
+  std::atomic<char> cause = 0;
+  std::thread([&stop, &cause] {
+    char received = 0;
     ssize_t size = 0;
     do {
-      size = ::read(STDIN_FILENO, &unused, 1);
+      size = ::read(STDIN_FILENO, &received, 1);
     } while (size < 0 && errno == EINTR);
-    is_paused = size > 0;
+    cause = received;
     stop.request_stop();
     std::promise<void> never;
     never.get_future().wait_for(stop_timeout);
     std::_Exit(1);
   }).detach();
-  const result<void> done = run_request(json::parse(line), stop.get_token(), is_paused);
+  const result<void> done = run_request(json::parse(line), stop.get_token(), cause);
   if (!done) send_to_worker({{"code", done.error().code}, {"error", done.error().message}});
   // The watching thread still runs.
   std::_Exit(done ? 0 : 1);

@@ -22,6 +22,12 @@ std::string check_view_name(std::string_view name) {
   return "A view's name has 1 to 200 letters, digits, '.', '_' and '-'";
 }
 
+/// `true` would stay in the file, and allow every later loss too.
+std::string check_discarded(std::string_view text) {
+  if (std::ranges::all_of(text, [](char one) { return one >= '0' && one <= '9'; })) return {};
+  return "In a connector's configuration, it takes the number from the view's refusal, and so allows one rebuild";
+}
+
 connect::config_key limit_key(const char* name, const char* fallback, const char* doc, double least = 1) {
   return {.name = name, .type = config_type::int64, .default_value = fallback, .doc = doc, .least = least};
 }
@@ -82,7 +88,7 @@ class view_task final : public connect::source_task {
         {.name = "view.query",
          .is_required = true,
          .importance = connect::importance::high,
-         .doc = "The SELECT, as for moldau sql. A change rebuilds the view.",
+         .doc = "The SELECT, as for moldau sql. Another query rebuilds the view.",
          .width = connect::width::wide},
         {.name = "view.time.zone", .default_value = "UTC", .doc = "The query's time zone."},
         {.name = "view.key.type", .default_value = "auto", .doc = "As --key-type of moldau sql."},
@@ -91,7 +97,12 @@ class view_task final : public connect::source_task {
          .type = config_type::boolean,
          .default_value = "false",
          .doc = "Whether the inputs' columns are inferred from all records instead of a sample."},
-        limit_key("view.revision", "0", "Raising it rebuilds the view with the same query.", 0),
+        limit_key("view.revision", "0",
+                  "Raising it rebuilds the view with the same query, unless that loses its history.", 0),
+        {.name = "view.discard.history",
+         .default_value = "",
+         .doc = "The number from the refusal of a rebuild. It rebuilds the view once from the records that exist now.",
+         .check = check_discarded},
         limit_key("view.state.max.bytes", "10737418240", "The view stops if its state takes more disk space."),
         limit_key("view.cache.bytes", "268435456", "The memory for cached state.", 4 << 20),
         limit_key("view.step.max.rows", "2000000", "The view stops if one record makes an operator give more rows."),

@@ -188,6 +188,17 @@ class ConsoleViews(unittest.TestCase):
         for name in ("plain", "out-kept"):
             self.answer("connector/delete", name=name)
 
+    def test_a_views_error_is_hidden_from_a_user_who_may_not_read_its_state(self):
+        self.produce("hidden", shop="SECRET", n=1)
+        query = "SELECT max(shop::INT) AS n FROM hidden WHERE shop < 'a'"
+        self.worker.create("private", {"connector.class": "MaterializedView", "view.name": "private", "view.query": query})
+        self.addCleanup(self.worker.ask, "DELETE", "/connectors/private")
+        status = "/connectors/private/status"
+        wait_until("the view has failed", lambda: "SECRET" in str(self.worker.ask("GET", status).json), SECONDS)
+        shown = str(self.answer("sql", user=self.bo, query="SHOW MATERIALIZED VIEWS")["rows"])
+        self.assertIn("FAILED", shown)
+        self.assertNotIn("SECRET", shown)
+
     def test_a_read_only_console_changes_no_view(self):
         reader = Browser(self.start_console("--read-only")[1], "ada")
         statement = "DROP MATERIALIZED VIEW any"

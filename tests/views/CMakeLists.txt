@@ -8,7 +8,8 @@ moldau_test(views.recovery KIND cli ${common} ${python} test_recovery)
 moldau_test(views.many_failures KIND cli ${common} ${python} test_recovery ENVIRONMENT MOLDAU_VIEW_FAILURES=200
             TIMEOUT 1800)
 moldau_test(views.statements KIND cli ${common} ${python} test_statements test_inputs test_readers test_follow
-            test_failover test_replacement)
+            test_failover)
+moldau_test(views.lifecycle KIND cli ${common} ${python} test_lifecycle)
 moldau_test(views.postgres KIND cli ${common} ${python} test_captured_join PACKAGES test_databases)
 moldau_test(views.kafka KIND interop ${common} ${python} test_recovery test_statements
             ENVIRONMENT MOLDAU_INTEROP_BROKER=kafka REQUIRES interop_peers)

@@ -139,8 +139,8 @@ class Inputs(ViewTest):
             done.result()
         self.resume("kept")
         self.assertIn("retention removed offsets 1 to 1 of partition 0 of 'short'", self.wait_for_state("kept", "FAILED"))
-        self.assertIn("WITH ('view.revision' = '1')", self.refusal(f"CREATE OR REPLACE MATERIALIZED VIEW kept AS {query}"))
-        self.create("kept", query, "CREATE OR REPLACE", "WITH ('view.revision' = '1')")
+        self.assertIn("would lose its history", self.refusal(f"CREATE OR REPLACE MATERIALIZED VIEW kept AS {query}"))
+        self.create("kept", query, "CREATE OR REPLACE", "WITH ('view.discard.history' = 'true')")
         self.assertEqual(self.current("kept"), [(4,)])
         self.pause("kept")
         admin.delete_topics(["short"])["short"].result()
@@ -205,10 +205,10 @@ class Inputs(ViewTest):
         self.send("aging", [row(n=0)] * 4100 + [row(n=0.5)] + [row(n=0)] * 4100)
         self.resume("aged")
         message = self.wait_for_state("aged", "FAILED")
-        self.assertRegex(message, "retention has removed records of 'aging'.*the same CREATE OR REPLACE.*view.revision")
+        self.assertRegex(message, "retention has removed records of 'aging'.*'view.discard.history' = 'true'")
         self.assertNotRegex(message, "sample-all|skip")
         self.assertEqual(self.current("aged"), [(3,)])
-        self.create("aged", query, "CREATE OR REPLACE", "WITH ('view.revision' = '1')")
+        self.create("aged", query, "CREATE OR REPLACE", "WITH ('view.discard.history' = 'true')")
         self.assertEqual(self.current("aged"), [(2.5,)])
 
     def test_a_view_without_a_key_goes_on_with_wider_types(self):
@@ -230,7 +230,7 @@ class Inputs(ViewTest):
         delete_before(4)
         self.resume("labelled")
         self.assertIn("retention removed offsets 3 to 3", self.wait_for_state("labelled", "FAILED"))
-        self.create("labelled", query, "CREATE OR REPLACE", "WITH ('view.revision' = '1')")
+        self.create("labelled", query, "CREATE OR REPLACE")
         self.assertEqual(self.rows("SELECT n FROM labelled"), [(1,), (2,), (1.5,), (8.5,)])
 
     def test_a_join_without_a_key_names_the_way_to_wider_types(self):
@@ -281,6 +281,17 @@ class Inputs(ViewTest):
         self.assertEqual((self.current("fixed_sum"), self.shown("fixed_sum")["skipped"]), ([(7,)], 0))
         self.send("fixed", [{"key": "2", "value": "{broken"}])
         self.assertIn("offset 5", self.refusal(f"CREATE MATERIALIZED VIEW unfixed AS {query}"))
+
+    def test_a_view_reads_a_view_whose_column_had_another_type(self):
+        self.send("base", [row(k="a", n=1), row(k="b", n=2)])
+        self.create("retyped_view", "SELECT k, sum(n) / 4 AS n FROM base GROUP BY ALL")
+        self.create("retyped_view", "SELECT k, sum(n) AS n FROM base GROUP BY ALL", "CREATE OR REPLACE")
+        self.create("its_reader", "SELECT k, sum(n) AS n FROM retyped_view GROUP BY ALL")
+        self.assertEqual(self.current("its_reader"), [("a", 1), ("b", 2)])
+        self.create("printed", "SELECT max(n)::VARCHAR AS n FROM retyped_view")
+        for cast, text in [("::DOUBLE", "2.0"), ("", "2")]:
+            self.create("retyped_view", f"SELECT k, sum(n){cast} AS n FROM base GROUP BY ALL", "CREATE OR REPLACE")
+            self.expect("printed", [(text,)])
 
     def test_equal_timestamps_are_ordered_as_in_the_log(self):
         steps, now_ms = ["created", "paid", "shipped", "done"], int(time.time() * 1000)

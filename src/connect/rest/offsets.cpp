@@ -178,6 +178,10 @@ rt::task<result<void>> rest_api::change_offsets(std::string name, std::optional<
   const properties& config = resolved.values();
   MOLDAU_CO_TRY_ASSIGN(const plugin* const type,
                        in_.known.find_connector(settings({}, config).text("connector.class")));
+  if (type->class_name == "moldau.connect.MaterializedView") {
+    co_return fail(errc::invalid_argument,
+                   "A view keeps its offsets with its state. To read its inputs again, raise its view.revision.");
+  }
   if (type->kind == abi::plugin_kind::sink) {
     const auto changed = co_await change_sink_offsets(name, *type, config, wanted, warning);
     if (!changed) co_return fail(changed.error().code, resolved.hide_in(changed.error().message));

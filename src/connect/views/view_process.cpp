@@ -74,8 +74,9 @@ std::optional<std::vector<std::string>> view_process::read_lines(int timeout_ms)
   return lines;
 }
 
-void view_process::request_stop(bool is_pause) const {
-  if (is_pause) static_cast<void>(::send(channel_, "p", 1, MSG_NOSIGNAL | MSG_DONTWAIT));
+void view_process::request_stop(bool is_pause, bool is_deletion) const {
+  if (is_pause || is_deletion)
+    static_cast<void>(::send(channel_, is_deletion ? "d" : "p", 1, MSG_NOSIGNAL | MSG_DONTWAIT));
   ::shutdown(channel_, SHUT_WR);
 }
 

@@ -21,7 +21,7 @@ class view_process {
   [[nodiscard]] result<void> start(const std::string& request);
   /// The lines that arrive within the timeout; nothing once the child has ended.
   [[nodiscard]] std::optional<std::vector<std::string>> read_lines(int timeout_ms);
-  void request_stop(bool is_pause) const;
+  void request_stop(bool is_pause, bool is_deletion) const;
   /// Kills the child if it still runs, and says how it ended: "was ended by signal 9".
   std::string reap();
 

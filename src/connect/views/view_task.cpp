@@ -104,7 +104,7 @@ class view_supervisor {
       if (env_.now() - last_report > silence_max)
         status_.stalled(stall::brokers, "the view makes no progress: it waits for the brokers, or a step takes long");
       if (!stop_deadline && !should_run()) {
-        child.request_stop(env_.wishes->wanted() == control::wish::pause);
+        child.request_stop(env_.wishes->wanted() == control::wish::pause, env_.wishes->is_deleted);
         stop_deadline = env_.now() + stop_timeout;
       }
       if (stop_deadline && env_.now() > *stop_deadline) break;

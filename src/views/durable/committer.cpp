@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <unordered_map>
 
 #include "records/view_header.hpp"
@@ -9,7 +10,6 @@
 #include "sql/view_table.hpp"
 #include "views/durable/aborted_results.hpp"
 #include "views/durable/foreign_results.hpp"
-#include "views/runner/stored_view.hpp"
 
 namespace moldau::views {
 namespace {
@@ -19,6 +19,8 @@ constexpr partition_id result_partition{0};
 constexpr std::int64_t report_interval_ms = 1000;
 constexpr std::int64_t input_check_interval_ms = 3000;
 constexpr std::int64_t save_interval_ms = 10'000;
+/// Compaction leaves the active segment alone, so it hasn't yet removed the row that a record of this age overwrote.
+constexpr std::int64_t uncompacted_age_ms = 600'000;
 constexpr std::size_t erased_rows_max = 20'000;
 /// No key of a result, which is JSON, is this or greater.
 constexpr std::string_view after_all_keys = "\xff";
@@ -66,7 +68,9 @@ committer::committer(parts with, std::string header, topic_id state_topic, const
       committed_(start),
       held_(in_.store, held_prefix(start.generation)),
       result_end_(start.result_end),
-      checked_end_(start.result_end) {
+      result_checked_(start.result_checked),
+      foreign_end_(start.foreign_end),
+      seen_end_(start.result_checked) {
   for (const input_topic& input : in_.view.inputs) {
     if (input.is_view) input_views_.push_back(input.name);
   }
@@ -77,9 +81,92 @@ result<void> committer::begin(bool has_new_definition) {
     MOLDAU_TRY(send_definition(committed_.is_loaded));
     MOLDAU_TRY(commit_transaction(committed_));
   }
+  MOLDAU_TRY(check_results(committed_));
   if (in_.view.plan.key != key_kind::none) MOLDAU_TRY(overwrite_aborted_results());
-  MOLDAU_TRY(erase_rows("", generation_prefix(committed_.generation)));
+  MOLDAU_TRY(erase_other_generations());
   return committed_.is_loaded ? erase_held_rows() : result<void>();
+}
+
+result<void> committer::erase_other_generations() {
+  std::uint32_t next = 0;
+  const bool keeps_previous = in_.previous != nullptr && !committed_.is_loaded;
+  for (const std::uint32_t kept : {keeps_previous ? in_.previous->progress.generation : 0U, committed_.generation,
+                                   committed_.last_generation + 1}) {
+    if (next < kept) MOLDAU_TRY(erase_rows(generation_prefix(next), generation_prefix(kept)));
+    next = kept + 1;
+  }
+  return {};
+}
+
+result<void> committer::check_results(const progress& reached) {
+  const bool has_key = in_.view.plan.key != key_kind::none;
+  // The first result is compared with the whole topic.
+  if (has_key && !committed_.is_loaded) return {};
+  MOLDAU_TRY_ASSIGN(const sql::offset_range range, list_range(in_.admin, {in_.options.name, result_partition}));
+  // The last marker may be on its way.
+  const bool is_cut_off = range.end + 1 < result_end_;
+  if (has_key && (is_cut_off || range.begin > committed_.result_begin)) {
+    return fail(errc::invalid_request,
+                fmt::format("the view's topic has lost rows, because {}. CREATE OR REPLACE MATERIALIZED VIEW with the "
+                            "same query builds it again",
+                            is_cut_off ? "it is an older copy than the view's state"
+                                       : "retention has removed records; it needs cleanup.policy=compact"));
+  }
+  if (is_cut_off) {
+    in_.options.warn(fmt::format("the view's topic is an older copy than its state, and lacks the offsets {} to {}",
+                                 range.end.value(), result_end_.value() - 1));
+    result_end_ = result_checked_ = seen_end_ = range.end;
+  }
+  // Aborted transactions take offsets too, so only the records can tell.
+  if (range.end > result_end_) MOLDAU_TRY(overwrite_foreign_results(range, reached));
+  result_checked_ = std::exchange(seen_end_, range.end);
+  std::string problem;
+  if (foreign_end_ > range.begin) {
+    problem = fmt::format(
+        "has another producer's records among its rows, up to offset {}\n  stop that producer. 'moldau topic "
+        "delete-records {} 0:{}' removes them with all earlier rows",
+        foreign_end_.value() - 1, in_.options.name, foreign_end_.value());
+  }
+  return std::exchange(problem_, problem) == problem ? result<void>() : in_.status.publish(problem_);
+}
+
+result<void> committer::overwrite_foreign_results(const sql::offset_range& range, const progress& reached) {
+  MOLDAU_TRY_ASSIGN(const foreign_results found, find_foreign_results(in_.reads, range, result_checked_));
+  result_end_ = seen_end_ = range.end;
+  if (!found.last) return {};
+  if (in_.view.plan.key == key_kind::none) {
+    foreign_end_ = *found.last + 1;
+  } else {
+    const std::string cause =
+        fmt::format("another producer has written to the view's topic, last at offset {}", found.last->value());
+    const bool may_be_compacted = in_.options.loop.wall_ms() - found.first_ms > uncompacted_age_ms;
+    if (may_be_compacted &&
+        std::ranges::any_of(found.rows, [](const auto& row) { return row.second.header.empty(); })) {
+      return fail(errc::invalid_request, cause +
+                                             ", and compaction may have removed the view's own rows. Stop that "
+                                             "producer; CREATE OR REPLACE MATERIALIZED VIEW builds the view again");
+    }
+    for (const auto& [key, row] : found.rows) MOLDAU_TRY(send_result(key, row.value, row.value ? row.header : header_));
+    repair_note_ = cause + "; the view has restored its own rows";
+    in_.options.warn(repair_note_);
+  }
+  result_checked_ = range.end;
+  return commit_transaction(reached);
+}
+
+void committer::complete_progress(progress& reached) const {
+  reached.state_bytes = in_.store.size_bytes();
+  reached.result_begin = committed_.result_begin;
+  reached.result_end = result_end_;
+  reached.result_checked = result_checked_;
+  reached.foreign_end = foreign_end_;
+  const std::int64_t window_ms = std::ranges::max(in_.view.inputs, {}, &input_topic::window_ms).window_ms;
+  if (window_ms == 0) return;
+  const std::int64_t now_ms = in_.options.loop.wall_ms();
+  const bool has_expired = now_ms - committed_.expiring_ms > window_ms;
+  reached.expired = has_expired ? committed_.expiring : committed_.expired;
+  reached.expiring = has_expired ? reached.read : committed_.expiring;
+  reached.expiring_ms = has_expired ? now_ms : committed_.expiring_ms;
 }
 
 result<void> committer::overwrite_aborted_results() {
@@ -87,30 +174,6 @@ result<void> committer::overwrite_aborted_results() {
   MOLDAU_TRY_ASSIGN(const auto rows, find_aborted_results(in_.reads, range));
   for (const auto& [key, row] : rows) MOLDAU_TRY(send_result(key, row.value, row.value ? row.header : header_));
   return rows.empty() ? result<void>() : commit_transaction(committed_);
-}
-
-result<void> committer::overwrite_foreign_results(const progress& reached) {
-  MOLDAU_TRY_ASSIGN(const sql::offset_range range, list_range(in_.admin, {in_.options.name, result_partition}));
-  // Aborted transactions and repeated markers take offsets too, so only the records can tell.
-  if (range.end <= result_end_) return {};
-  MOLDAU_TRY_ASSIGN(const foreign_results found, find_foreign_results(in_.reads, range, checked_end_));
-  result_end_ = checked_end_ = range.end;
-  const bool has_key = in_.view.plan.key != key_kind::none;
-  for (const auto& [key, row] : found.rows) {
-    if (has_key) MOLDAU_TRY(send_result(key, row.value, row.value ? row.header : header_));
-  }
-  MOLDAU_TRY(commit_transaction(reached));
-  if (!found.first) return {};
-  const std::string cause =
-      fmt::format("another producer has written to the view's topic, first at offset {}", found.first->value());
-  if (!has_key) {
-    return fail(errc::invalid_request,
-                fmt::format("{}, and records without a key can't be corrected\n  stop that producer. Then accept its "
-                            "records with 'moldau connect restart', or run DROP MATERIALIZED VIEW {} DELETE TOPIC",
-                            cause, sql::quote_name(in_.options.name)));
-  }
-  in_.options.warn(cause + "; the view has written its own rows of these keys again");
-  return {};
 }
 
 result<void> committer::finish() {
@@ -156,7 +219,7 @@ result<void> committer::send_result(std::string_view key, std::optional<std::str
 }
 
 result<void> committer::send_definition(bool is_loaded) {
-  const std::string text = write_definition(in_.view);
+  const std::string text = write_definition_record(in_.view, is_loaded ? nullptr : in_.previous);
   std::vector<header_view> headers = {{records::view_header_name, as_bytes(header_)}};
   if (!is_loaded) headers.push_back({sql::view_loading_header, {}});
   for (const std::string& input : input_views_) headers.push_back({sql::view_input_header, as_bytes(input)});
@@ -228,6 +291,8 @@ result<void> committer::publish_held_rows() {
     report_if_due();
     return {};
   }));
+  committed_.result_begin = range.begin;
+  result_end_ = result_checked_ = seen_end_ = range.end;
   result<void> sent;
   try {
     held_.walk("", after_all_keys, [&](std::string_view key, std::string_view value) {
@@ -244,7 +309,10 @@ result<void> committer::publish_held_rows() {
 }
 
 result<void> committer::commit(const progress& reached) {
-  if (in_.store.size_bytes() > in_.options.state_bytes_max) {
+  // The limit is for one state, but a rebuild keeps the previous one until it has its first result.
+  const std::uint64_t previous_bytes =
+      in_.previous != nullptr && !committed_.is_loaded ? in_.previous->progress.state_bytes : 0;
+  if (in_.store.size_bytes() > in_.options.state_bytes_max + previous_bytes) {
     return fail(errc::invalid_request,
                 fmt::format("the view's state takes {} bytes, and view.state.max.bytes allows {}. Raise that property, "
                             "or let rows expire with a condition on now(); EXPLAIN names the state that grows",
@@ -254,9 +322,10 @@ result<void> committer::commit(const progress& reached) {
   if (!reached.is_loaded || committed_.is_loaded) return commit_transaction(reached);
   if (in_.view.plan.key != key_kind::none) MOLDAU_TRY(publish_held_rows());
   // The first query after a long load must not take that load for a stall.
-  MOLDAU_TRY(in_.status.publish("", in_.options.loop.wall_ms()));
+  MOLDAU_TRY(in_.status.publish(problem_, in_.options.loop.wall_ms()));
   MOLDAU_TRY(send_definition(true));
   MOLDAU_TRY(commit_transaction(reached));
+  MOLDAU_TRY(erase_other_generations());
   return erase_held_rows();
 }
 
@@ -270,9 +339,7 @@ result<void> committer::commit_transaction(progress reached) {
     return (sent = send(record)).has_value();
   });
   MOLDAU_TRY(sent);
-  reached.state_bytes = in_.store.size_bytes();
-  reached.state_topic = state_topic_id_;
-  reached.result_end = result_end_;
+  complete_progress(reached);
   const std::string text = write_progress(reached);
   record.key = as_bytes(progress_key);
   record.value = as_bytes(text);
@@ -329,8 +396,8 @@ result<void> committer::check_result_policy() {
   MOLDAU_TRY_ASSIGN(const auto configs, read_topic_configs(in_.admin, in_.options.name));
   if (configs.empty() || configs.at("cleanup.policy") == "compact") return {};
   return fail(errc::invalid_request,
-              fmt::format("the view's topic '{}' needs cleanup.policy=compact, or retention removes its rows; set that "
-                          "again, and run CREATE OR REPLACE MATERIALIZED VIEW",
+              fmt::format("the view's topic '{0}' needs cleanup.policy=compact, or retention removes its rows\n  run "
+                          "'moldau topic alter {0} -c cleanup.policy=compact', and restart the view",
                           in_.options.name));
 }
 
@@ -343,26 +410,31 @@ result<void> committer::observe(const progress& reached, std::uint64_t records_r
   // A heartbeat would create a deleted state topic again.
   MOLDAU_TRY(check_own_topics());
   if (in_.options.loop.steady_ms() >= next_input_check_ms_) {
-    MOLDAU_TRY(check_result_policy());
+    // At first, the brokers may not show a policy yet that this start has set.
+    if (next_input_check_ms_ != 0) MOLDAU_TRY(check_result_policy());
     const std::string cause = sql::describe_stopped_input(in_.reads, in_.admin, input_views_);
     stale_note_ = cause.empty() ? "" : "the view isn't up to date, because " + cause;
     next_input_check_ms_ = in_.options.loop.steady_ms() + input_check_interval_ms;
   }
-  if (committed_.is_loaded || in_.view.plan.key == key_kind::none) MOLDAU_TRY(overwrite_foreign_results(reached));
-  in_.status.refresh(reached.caught_up_ms);
+  MOLDAU_TRY(check_results(reached));
+  in_.status.refresh(reached.caught_up_ms, problem_);
   return {};
+}
+
+std::string committer::describe_state() const {
+  if (!committed_.is_loaded) return "the view is reading the records that existed at its creation";
+  if (!stale_note_.empty()) return stale_note_;
+  if (is_behind_) return "the view hasn't caught up with its inputs for over 30 s; restart it if its lag never falls";
+  if (!problem_.empty()) return "the view " + problem_;
+  if (!repair_note_.empty()) return repair_note_;
+  return committed_.skipped_records > 0 ? "the view has skipped bad records" : "";
 }
 
 void committer::report_if_due() {
   const std::int64_t now_ms = in_.options.loop.steady_ms();
   if (now_ms < next_report_ms_) return;
   next_report_ms_ = now_ms + report_interval_ms;
-  report_.note = !committed_.is_loaded  ? "the view is reading the records that existed at its creation"
-                 : !stale_note_.empty() ? stale_note_
-                 : is_behind_
-                     ? "the view hasn't caught up with its inputs for over 30 s; restart it if its lag never falls"
-                 : committed_.skipped_records > 0 ? "the view has skipped bad records"
-                                                  : "";
+  report_.note = describe_state();
   report_.is_owner = true;
   in_.options.report(report_);
 }

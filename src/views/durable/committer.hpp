@@ -9,6 +9,7 @@
 #include "views/durable/durable_view.hpp"
 #include "views/durable/local_store.hpp"
 #include "views/durable/status_writer.hpp"
+#include "views/runner/stored_view.hpp"
 
 namespace moldau::views {
 
@@ -30,6 +31,8 @@ class committer final : public destination {
   struct parts {
     const durable_options& options;
     const definition& view;
+    /// As `stored_view::previous`; it may be null.
+    const stored_view* previous;
     client::admin& admin;
     client::producer& producer;
     sql::read_context& reads;
@@ -40,7 +43,7 @@ class committer final : public destination {
   /// `header` is the text of the view's header. `start` is the last commit, or the first progress of a new definition.
   committer(parts with, std::string header, topic_id state_topic, const progress& start);
 
-  /// Commits a new or amended definition, and cleans up after earlier definitions, loads and aborted commits.
+  /// Commits a new or amended definition, and cleans up after other definitions, loads and aborted commits.
   [[nodiscard]] result<void> begin(bool has_new_definition);
   /// Fails if one of the view's two topics has been deleted.
   [[nodiscard]] result<void> check_own_topics();
@@ -62,8 +65,12 @@ class committer final : public destination {
   [[nodiscard]] result<void> send_result(std::string_view key, std::optional<std::string_view> value,
                                          std::string_view types);
   [[nodiscard]] result<void> overwrite_aborted_results();
-  /// Call it between transactions.
-  [[nodiscard]] result<void> overwrite_foreign_results(const progress& reached);
+  /// Fails if the result's topic has lost rows, and corrects other producers' records. Call it between transactions.
+  [[nodiscard]] result<void> check_results(const progress& reached);
+  [[nodiscard]] result<void> overwrite_foreign_results(const sql::offset_range& range, const progress& reached);
+  /// Adds the fields that the loop doesn't keep up.
+  void complete_progress(progress& reached) const;
+  [[nodiscard]] result<void> erase_other_generations();
   [[nodiscard]] result<void> send_definition(bool is_loaded);
   [[nodiscard]] result<void> publish_held_rows();
   [[nodiscard]] result<void> commit_transaction(progress reached);
@@ -71,6 +78,7 @@ class committer final : public destination {
   [[nodiscard]] result<void> erase_held_rows();
   /// Retention would remove the rows that haven't changed for long.
   [[nodiscard]] result<void> check_result_policy();
+  [[nodiscard]] std::string describe_state() const;
   void report_if_due();
 
   parts in_;
@@ -86,11 +94,16 @@ class committer final : public destination {
   std::optional<client::transaction> transaction_;
   /// The changelog's offset after the last commit of this process.
   std::optional<offset> position_;
-  /// The end that the result's topic has if only this view writes to it, including the open transaction's marker.
+  /// As in `progress`. The end includes the open transaction's records and marker.
   offset result_end_;
+  offset result_checked_;
+  offset foreign_end_;
+  /// The result's end at the last check. It counts as checked one check later, because a late marker can hide a record.
+  offset seen_end_;
   bool has_sent_results_ = false;
-  /// No other writer's record before this offset is still to be corrected.
-  offset checked_end_;
+  /// For the view's readers, while its topic has a record that it can't correct.
+  std::string problem_;
+  std::string repair_note_;
   view_report report_;
   std::vector<std::string> input_views_;
   /// Set while one of them, or a view that they read, isn't up to date.

@@ -27,6 +27,8 @@ struct durable_options {
   std::string name;
   view_query query;
   std::int64_t revision = 0;
+  /// See `view_request`.
+  std::int64_t discarded_ms = 0;
   /// The same in all processes that one run of a task starts.
   std::string owner = {};
   /// Whether one of them has reported `is_owner`. The view is then not taken back from another owner.
@@ -50,8 +52,9 @@ struct durable_options {
   /// Called about every second unless the view is stuck.
   std::function<void(const view_report&)> report = {};
   std::function<void(std::string_view)> warn = {};
-  /// After a stop request: whether the user has paused the view. Otherwise it may go on elsewhere at once.
-  std::function<bool()> is_paused = [] { return false; };
+  /// After a stop request: its cause for the view's readers, such as "is paused". Empty if the view may go on elsewhere
+  /// at once.
+  std::function<std::string()> describe_stop = [] { return ""; };
 
   [[nodiscard]] bool may_skip() const { return skips_bad_records || !dead_letter_topic.empty(); }
 };

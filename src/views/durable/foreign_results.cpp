@@ -22,7 +22,8 @@ result<foreign_results> find_foreign_results(sql::read_context& context, const s
   const sql::offset_range tail{range.partition, std::max(range.begin, from), range.end};
   MOLDAU_TRY(sql::for_each_record(context, tail, [&](const record_view& record) -> result<void> {
     if (!is_own(record)) {
-      if (!out.first) out.first = record.offset;
+      if (!out.last) out.first_ms = record.timestamp_ms;
+      out.last = record.offset;
       if (record.key) out.rows[std::string(as_text(*record.key))] = {};
     } else if (record.key && !out.rows.empty()) {
       out.rows.erase(std::string(as_text(*record.key)));

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <cstdint>
 #include <map>
 #include <optional>
 #include <string>
@@ -8,10 +9,12 @@
 
 namespace moldau::views {
 
-/// The records that other writers have put into a view's topic.
+/// The records that other producers have written to a view's topic.
 struct foreign_results {
-  std::optional<offset> first = {};
-  /// The keys whose last record is such a one, each with the view's own last row.
+  std::optional<offset> last = {};
+  /// The timestamp of the first one.
+  std::int64_t first_ms = 0;
+  /// The keys whose last record is such a one, each with the view's own last row. Its header is empty if there is none.
   std::map<std::string, committed_row> rows = {};
 };
 

@@ -34,8 +34,11 @@ result<void> status_writer::publish(std::string_view problem, std::int64_t curre
   return {};
 }
 
-void status_writer::refresh(std::int64_t current_ms) {
-  if (current_ms >= current_ms_ + heartbeat_interval_ms) static_cast<void>(send("", current_ms));
+void status_writer::refresh(std::int64_t current_ms, std::string_view problem) {
+  if (current_ms >= current_ms_ + (has_refreshed_ ? heartbeat_interval_ms : 1)) {
+    has_refreshed_ = true;
+    static_cast<void>(send(problem, current_ms));
+  }
 }
 
 }  // namespace moldau::views

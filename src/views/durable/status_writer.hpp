@@ -21,8 +21,8 @@ class status_writer {
 
   /// Waits until the record is written. An empty `problem` clears an earlier one.
   [[nodiscard]] result<void> publish(std::string_view problem, std::int64_t current_ms = 0);
-  /// Sends a heartbeat if the time has advanced by a few seconds. It doesn't wait.
-  void refresh(std::int64_t current_ms);
+  /// Sends a heartbeat if the time has advanced by a few seconds, or at all since the start. It doesn't wait.
+  void refresh(std::int64_t current_ms, std::string_view problem);
 
  private:
   [[nodiscard]] async<client::delivery> send(std::string_view problem, std::int64_t current_ms);
@@ -30,6 +30,7 @@ class status_writer {
   client::producer producer_;
   std::string state_topic_;
   std::int64_t current_ms_;
+  bool has_refreshed_ = false;
 };
 
 }  // namespace moldau::views

@@ -8,8 +8,8 @@
 #include "views/durable/committer.hpp"
 #include "views/durable/durable_view.hpp"
 #include "views/durable/status_writer.hpp"
+#include "views/runner/copied_topics.hpp"
 #include "views/runner/replacement.hpp"
-#include "views/runner/stored_view.hpp"
 #include "views/runner/value_kinds.hpp"
 
 namespace moldau::views {
@@ -60,7 +60,8 @@ class view_start {
                 .on_warning = options.warn,
                 .wall_ms = options.loop.wall_ms},
                options.loop.stop),
-        loop_(options.loop) {
+        loop_(options.loop),
+        request_{options.name, options.query, options.revision, options.discarded_ms} {
     loop_.warn = options.warn;
   }
 
@@ -75,18 +76,22 @@ class view_start {
     publish_problem("has stopped: " + why.message);
   }
 
-  /// Tells the view's readers that it is paused, if this process has run it.
-  void publish_pause() {
-    if (status_) publish_problem("is paused");
+  /// Tells the view's readers that it is paused or deleted, if this process has run it.
+  void publish_stop() {
+    const std::string cause = options_.describe_stop();
+    if (!status_ || cause.empty()) return;
+    // The record would create a deleted state topic again.
+    if (const auto topic = describe_topic(admin_, state_topic_); topic && *topic) publish_problem(cause);
   }
 
   result<void> run() {
     needs_restart_ = false;
+    MOLDAU_TRY(check_dead_letter_topic(admin_, options_.dead_letter_topic));
     MOLDAU_TRY_ASSIGN(const auto existing, describe_topic(admin_, state_topic_));
     if (!existing) {
       // A view that is refused leaves no topic behind.
       MOLDAU_TRY(define(nullptr));
-      MOLDAU_TRY(check_result_topic(admin_, options_.name, std::nullopt));
+      MOLDAU_TRY(check_build(reads_, admin_, std::nullopt, request_, *defined_));
     }
     MOLDAU_TRY_ASSIGN(const auto state_topic, ensure_topic({.name = state_topic_,
                                                             .partitions = 3,
@@ -101,21 +106,8 @@ class view_start {
     MOLDAU_TRY_ASSIGN(const sql::view_status status, sql::read_view_status(reads_, admin_, options_.name));
     MOLDAU_TRY(open_status(status.current_ms));
     if (!status.problem.empty()) MOLDAU_TRY(status_->publish(""));
-    const bool is_widened = std::exchange(needs_rebuild_, false);
-    bool is_new = is_widened || !stored || stored->definition.revision < options_.revision;
-    const bool has_new_query = !is_new && stored->definition.query != options_.query;
-    if (has_new_query) {
-      MOLDAU_TRY(define(nullptr));
-      is_new = !has_same_plan(stored->definition, *defined_);
-      if (is_new) MOLDAU_TRY(check_history(admin_, options_.name, *stored, *defined_));
-      if (!is_new) stored->definition.query = options_.query;
-    }
-    if (is_new) {
-      MOLDAU_TRY_ASSIGN(stored, create(stored, is_widened));
-    } else if (stored->is_copy) {
-      MOLDAU_TRY(check_copy(*stored));
-    }
-    const auto& [view, start, is_copy] = *stored;
+    MOLDAU_TRY_ASSIGN(const bool has_new_definition, choose_definition(stored));
+    const auto& [view, start, previous] = *stored;
     MOLDAU_TRY(check_topic_names(view));
     if (!options_.dead_letter_topic.empty()) MOLDAU_TRY(ensure_topic({.name = options_.dead_letter_topic}));
 
@@ -126,11 +118,10 @@ class view_start {
     MOLDAU_TRY(restore(store, state_topic.id));
     prefixed_state state(store, operator_prefix(start.generation));
     MOLDAU_TRY_ASSIGN(dataflow operators, dataflow::open(view.plan, state, options_.limits));
-    committer output({options_, view, admin_, producer, reads_, store, *status_},
+    committer output({options_, view, previous.get(), admin_, producer, reads_, store, *status_},
                      make_view_header(options_.name, view.plan, operators.outputs()), state_topic.id, start);
     MOLDAU_TRY(output.check_own_topics());
-    MOLDAU_TRY(ensure_result_topic(view.plan));
-    MOLDAU_TRY(output.begin(is_new || has_new_query || is_copy));
+    MOLDAU_TRY(output.begin(has_new_definition));
     auto done = run_view_loop(view, start, operators, output, admin_, loop_);
     // A new start restores a damaged database, but would read the same damaged batch or row again.
     if (!done && done.error().code == errc::corrupt_message && store.status()) done.error().code = errc::malformed;
@@ -140,6 +131,46 @@ class view_start {
   }
 
  private:
+  /// Makes `stored` the view to run, and returns whether its definition's record must be written.
+  result<bool> choose_definition(std::optional<stored_view>& stored) {
+    const bool is_widened = std::exchange(needs_rebuild_, false);
+    bool is_copy = false;
+    const topic_id original_result = stored ? stored->progress.result_topic : topic_id();
+    if (stored) {
+      MOLDAU_TRY_ASSIGN(is_copy, adopt_copied_topics(admin_, options_.name, *stored));
+    }
+    MOLDAU_TRY_ASSIGN(const start_kind kind, choose_start(admin_, stored, request_));
+    if (kind == start_kind::go_back) {
+      stored_view earlier = *stored->previous;
+      earlier.definition.revision = stored->definition.revision;
+      earlier.progress.last_generation = stored->progress.last_generation;
+      earlier.progress.owner = options_.owner;
+      stored = std::move(earlier);
+    }
+    MOLDAU_TRY(keep_stored_spelling(admin_, stored, request_.query));
+    if (kind != start_kind::build && !is_widened) {
+      if (stored->progress.result_topic != original_result) MOLDAU_TRY(check_copied_results(*stored));
+      return is_copy || kind == start_kind::go_back;
+    }
+    MOLDAU_TRY_ASSIGN(stored, create(stored, is_widened));
+    return true;
+  }
+
+  /// A backup or a mirror takes each partition at its own moment, so the result may be ahead of the state. A view with
+  /// a key then writes the same keys again.
+  result<void> check_copied_results(const stored_view& copy) {
+    if (copy.definition.plan.key != key_kind::none) return {};
+    MOLDAU_TRY_ASSIGN(sql::offset_range later, list_range(admin_, {options_.name, partition_id(0)}));
+    later.begin = std::max(later.begin, copy.progress.result_end);
+    sql::partition_reader reader(reads_, later);
+    MOLDAU_TRY_ASSIGN(const record_view* const record, reader.next());
+    if (record == nullptr) return {};
+    options_.warn(
+        fmt::format("the view's topic is a newer copy than its state, so it repeats its rows from offset {} on",
+                    record->offset.value()));
+    return {};
+  }
+
   result<void> open_status(std::int64_t current_ms) {
     if (status_) return {};
     client::producer_options chosen = options_.producer;
@@ -160,7 +191,7 @@ class view_start {
     if (defined_) return {};
     sql::read_options reading = reads_.options();
     reading.on_progress = [this](std::uint64_t, std::uint64_t) { report("the view is inferring its inputs' columns"); };
-    view_query query = options_.query;
+    view_query query = request_.query;
     query.samples_all |= earlier != nullptr;
     if (earlier != nullptr && options_.may_skip()) {
       reading.is_bad_sample = [earlier](std::string_view topic, const connect::typed_value& value) {
@@ -169,8 +200,7 @@ class view_start {
     }
     MOLDAU_TRY_ASSIGN(definition made,
                       define_view(std::move(reading), admin_, query, options_.loop.wall_ms(), options_.loop.stop));
-    made.query = options_.query;
-    made.revision = options_.revision;
+    made.query = request_.query;
     // The first run then uses exactly what later runs read.
     MOLDAU_TRY_ASSIGN(defined_, read_definition(write_definition(made), options_.registry));
     return check_topic_names(*defined_);
@@ -209,37 +239,15 @@ class view_start {
     if (change == type_change::mixed)
       return stop(fmt::format("other records have another kind of value there. To read both as JSON, {}", remedy));
     if (!is_replaceable) return stop(remedy);
-    MOLDAU_TRY_ASSIGN(const std::string loss, find_loss(view, *defined_, has_records));
-    const std::string consent = fmt::format("; add WITH ('view.revision' = '{}') to accept that", view.revision + 1);
-    if (!loss.empty())
-      return stop(fmt::format("the view isn't rebuilt automatically, because {}; {}", loss, remedy + consent));
+    if (!stored) return fail(errc::leader_not_available, "the view's state can't be read");
+    MOLDAU_TRY_ASSIGN(const std::string loss, find_loss(reads_, admin_, stored->published(), *defined_, has_records));
+    if (!loss.empty() && !accepts_loss(*stored, request_)) {
+      return stop(fmt::format("the view needs wider types, but isn't rebuilt automatically, because {}. {}", loss,
+                              explain_discarding(*stored)));
+    }
     options_.warn("the view is built again with wider types, because " + cause);
     needs_rebuild_ = needs_restart_ = true;
     return {};
-  }
-
-  /// The reason why a rebuild may give other rows for the records that the view has read; empty if there is none.
-  result<std::string> find_loss(const definition& before, const definition& after, bool has_records) {
-    if (has_records && can_resume(before, after) &&
-        std::ranges::equal(before.inputs, after.inputs, {}, &input_topic::id, &input_topic::id))
-      return "";
-    for (std::size_t i = 0; i < before.inputs.size(); ++i) {
-      const input_topic& input = before.inputs[i];
-      const input_mode mode = before.plan.inputs[i].mode;
-      if (mode == input_mode::lookup) return "it would join its old records with today's rows of lookup()";
-      if (std::ranges::count(after.inputs, input.id, &input_topic::id) == 0)
-        return fmt::format("'{}' was created again", input.name);
-      if (mode != input_mode::records) continue;
-      MOLDAU_TRY_ASSIGN(const auto configs, read_topic_configs(admin_, input.name));
-      if (configs.empty() || tombstone_retention_ms(configs))
-        return fmt::format("compaction may have removed records of '{}'", input.name);
-    }
-    for (const auto& [partition, begin] : after.begins) {
-      const auto first = before.begins.find(partition);
-      if (begin > (first == before.begins.end() ? offset(0) : first->second))
-        return fmt::format("retention has removed records of '{}' that it has read", partition.topic);
-    }
-    return "";
   }
 
   result<void> check_topic_names(const definition& view) const {
@@ -260,101 +268,94 @@ class view_start {
 
   result<stored_view> create(const std::optional<stored_view>& before, bool is_widened) {
     // A sample could miss the very record for which the same query is built again.
-    MOLDAU_TRY(define(before && before->definition.query == options_.query ? &before->definition : nullptr));
-    MOLDAU_TRY_ASSIGN(const bool has_records, check_result_topic(admin_, options_.name, before));
-    if (has_records) MOLDAU_TRY(check_replacement(options_.name, before->definition, *defined_));
-    if (before) MOLDAU_TRY(check_cycle(reads_, admin_, options_.name, *defined_));
-    if (!has_records) MOLDAU_TRY(take_over_empty_topic(defined_->plan));
-    MOLDAU_TRY_ASSIGN(const auto topic, ensure_result_topic(defined_->plan));
-    MOLDAU_TRY_ASSIGN(const sql::offset_range results, list_range(admin_, {options_.name, partition_id(0)}));
+    MOLDAU_TRY(define(before && before->definition.query == request_.query ? &before->definition : nullptr));
+    MOLDAU_TRY_ASSIGN(const bool has_records, check_build(reads_, admin_, before, request_, *defined_));
+    MOLDAU_TRY_ASSIGN(const auto topic, ensure_topic(describe_result_topic(defined_->plan), !has_records));
     if (topic.partitions.size() > 1)
       options_.warn(fmt::format("the view writes only the first partition of '{}'", options_.name));
     stored_view out{*defined_, initial_progress(*defined_)};
+    out.definition.revision = std::max(request_.revision, before ? before->definition.revision : 0);
     out.progress.result_topic = topic.id;
-    out.progress.result_end = results.end;
     out.progress.owner = options_.owner;
-    if (before) out.progress.generation = before->progress.generation + 1;
-    if (has_records && can_resume(before->definition, out.definition)) resume(*before, is_widened, out);
+    MOLDAU_TRY(mark_expired_records(out));
+    if (!before) return out;
+    for (input_topic& input : out.definition.inputs) {
+      const auto earlier = std::ranges::find(before->definition.inputs, input.id, &input_topic::id);
+      if (earlier == before->definition.inputs.end()) continue;
+      input.original_id = earlier->original_id;
+      input.original_ends = earlier->original_ends;
+    }
+    out.progress.generation = out.progress.last_generation = before->progress.last_generation + 1;
+    const stored_view& published = before->published();
+    if (published.progress.is_loaded && published.progress.result_topic == topic.id &&
+        published.definition.plan.key != key_kind::none && out.definition.plan.key != key_kind::none) {
+      out.previous = std::make_shared<stored_view>(stored_view{published.definition, published.progress});
+    }
+    if (has_records && can_resume(before->definition, out.definition)) MOLDAU_TRY(resume(*before, is_widened, out));
     return out;
   }
 
-  static std::string cleanup_policy(const plan& of) { return of.key == key_kind::none ? "delete" : "compact"; }
-
-  result<client::described_topic> ensure_result_topic(const plan& of) {
-    return ensure_topic({.name = options_.name, .partitions = 1, .configs = {{"cleanup.policy", cleanup_policy(of)}}});
-  }
-
-  /// The consumer of a sink may have created the topic with the brokers' defaults.
-  result<void> take_over_empty_topic(const plan& of) {
-    // That consumer may also win the race to create it.
-    if (const auto made = ensure_result_topic(of); !made && made.error().code != errc::invalid_request)
-      return std::unexpected(made.error());
-    MOLDAU_TRY_ASSIGN(const auto configs, read_topic_configs(admin_, options_.name));
-    if (configs.empty() || configs.at("cleanup.policy") == cleanup_policy(of)) return {};
-    const client::config_resource resource{.name = options_.name};
-    const client::config_change change{.name = "cleanup.policy", .value = cleanup_policy(of)};
-    MOLDAU_TRY_ASSIGN(const auto outcomes, admin_.alter_configs({{resource, {change}}}).get());
-    // Without the right to alter it, `ensure_topic` names the setting.
-    if (!outcomes.at(resource)) return {};
-    // The brokers learn of the change a moment later, so the next start checks it.
-    MOLDAU_TRY_ASSIGN(const auto altered, read_topic_configs(admin_, options_.name));
-    if (altered.empty() || altered.at(change.name) == change.value) return {};
-    return fail(errc::leader_not_available, fmt::format("the topic '{}' isn't ready yet", options_.name));
-  }
-
-  /// A backup or a mirror takes each partition at its own moment, so it may have only a part of a commit.
-  result<void> check_copy(const stored_view& copy) {
-    MOLDAU_TRY_ASSIGN(const auto topic, describe_topic(admin_, options_.name));
-    if (!topic) return {};
-    MOLDAU_TRY_ASSIGN(const sql::offset_range results, list_range(admin_, {options_.name, partition_id(0)}));
-    const offset expected = copy.progress.result_end;
-    // The copy may lack the last marker.
-    bool is_whole = results.end + 1 >= expected;
-    const sql::offset_range later{results.partition, std::max(results.begin, expected), results.end};
-    MOLDAU_TRY(sql::for_each_record(reads_, later, [&](const record_view&) -> result<void> {
-      is_whole = false;
-      return {};
-    }));
-    if (is_whole) return {};
-    const std::string remedy =
-        copy.definition.plan.key == key_kind::none
-            ? fmt::format("run DROP MATERIALIZED VIEW {} DELETE TOPIC, and create it again",
-                          sql::quote_name(options_.name))
-            : "CREATE OR REPLACE MATERIALIZED VIEW builds it again from the records that exist now";
-    return fail(errc::invalid_request,
-                "the view's topic and its state were copied at different commits, by a backup or a mirror; " + remedy);
+  result<void> mark_expired_records(stored_view& view) {
+    for (const input_topic& input : view.definition.inputs) {
+      if (input.window_ms == 0) continue;
+      std::vector<topic_partition> partitions;
+      for (const auto& [partition, begin] : view.definition.begins) {
+        if (partition.topic == input.name) partitions.push_back(partition);
+      }
+      MOLDAU_TRY_ASSIGN(const positions expired,
+                        list_offsets_at(admin_, partitions, view.definition.created_ms - input.window_ms));
+      for (const auto& [partition, end] : expired) {
+        offset& known = view.progress.expiring.try_emplace(partition, end).first->second;
+        known = std::min(known, end);
+      }
+    }
+    return {};
   }
 
   /// A view without a key goes on after the records whose rows it has written. It reads its lookup tables again.
-  static void resume(const stored_view& before, bool is_widened, stored_view& after) {
+  result<void> resume(const stored_view& before, bool is_widened, stored_view& after) {
     after.progress.skipped_records = before.progress.skipped_records;
+    after.progress.result_end = before.progress.result_end;
+    after.progress.result_checked = before.progress.result_checked;
+    after.progress.foreign_end = before.progress.foreign_end;
     for (std::size_t i = 0; i < after.definition.inputs.size(); ++i) {
       const input_topic& input = after.definition.inputs[i];
-      if (after.definition.plan.inputs[i].mode != input_mode::records ||
-          std::ranges::count(before.definition.inputs, input.id, &input_topic::id) == 0)
+      const auto earlier = std::ranges::find(before.definition.inputs, input.name, &input_topic::name);
+      if (after.definition.plan.inputs[i].mode != input_mode::records || earlier == before.definition.inputs.end())
         continue;
+      MOLDAU_TRY_ASSIGN(const auto copied_ends, find_copied_ends(admin_, *earlier));
+      if (earlier->id != input.id && !copied_ends) continue;
       for (auto& [partition, position] : after.progress.read) {
         if (partition.topic != input.name) continue;
-        const auto known = before.progress.read.find(partition);
-        const offset next = known == before.progress.read.end() ? offset(0) : known->second;
+        offset next = position_in(before.progress.read, partition);
+        if (copied_ends) next = std::min(next, copied_ends->at(partition));
         // Only the user may accept that retention has removed unread records.
         position = is_widened ? next : std::max(position, next);
       }
     }
+    return {};
   }
 
-  /// An existing topic needs no right to create topics.
-  result<client::described_topic> ensure_topic(const client::new_topic& wanted) {
+  [[nodiscard]] client::new_topic describe_result_topic(const plan& of) const {
+    return {.name = options_.name,
+            .partitions = 1,
+            .configs = {{"cleanup.policy", of.key == key_kind::none ? "delete" : "compact"}}};
+  }
+
+  /// An existing topic needs no right to create topics. An empty one gets the wanted policy, because the consumer of a
+  /// sink creates a missing topic with the brokers' defaults.
+  result<client::described_topic> ensure_topic(const client::new_topic& wanted, bool is_empty = false) {
     MOLDAU_TRY_ASSIGN(auto topic, describe_topic(admin_, wanted.name));
     if (!topic) {
       MOLDAU_TRY_ASSIGN(const auto outcomes, admin_.create_topics({wanted}).get());
-      if (const auto& made = outcomes.at(wanted.name); !made && made.error().code != errc::topic_already_exists) {
+      const auto& made = outcomes.at(wanted.name);
+      if (!made && made.error().code != errc::topic_already_exists) {
         return fail(made.error().code,
                     fmt::format("the topic '{}' can't be created: {}", wanted.name, made.error().message));
       }
       MOLDAU_TRY_ASSIGN(topic, describe_topic(admin_, wanted.name));
       if (!topic) return fail(errc::leader_not_available, fmt::format("the topic '{}' isn't ready yet", wanted.name));
-      return *topic;
+      if (made) return *topic;
     }
     const auto policy = wanted.configs.find("cleanup.policy");
     if (policy == wanted.configs.end()) return *topic;
@@ -363,9 +364,16 @@ class view_start {
         (configs.empty() || configs.at(policy->first) == policy->second)) {
       return *topic;
     }
+    if (is_empty) {
+      const client::config_resource resource{.name = wanted.name};
+      const client::config_change change{.name = policy->first, .value = policy->second};
+      MOLDAU_TRY_ASSIGN(const auto outcomes, admin_.alter_configs({{resource, {change}}}).get());
+      if (outcomes.at(resource)) return *topic;
+    }
     return fail(errc::invalid_request,
-                fmt::format("the view's topic '{}' needs cleanup.policy={}{}", wanted.name, policy->second,
-                            wanted.partitions > 1 ? " and three partitions" : ""));
+                fmt::format("the view's topic '{0}' needs cleanup.policy={1}{2}\n  run 'moldau topic alter {0} -c "
+                            "cleanup.policy={1}', and restart the view",
+                            wanted.name, policy->second, wanted.partitions > 1 ? " and three partitions" : ""));
   }
 
   result<client::producer> fence_former_owner() const {
@@ -419,6 +427,7 @@ class view_start {
   client::admin admin_;
   sql::read_context reads_;
   loop_options loop_;
+  view_request request_;
   std::optional<definition> defined_;
   std::optional<status_writer> status_;
   bool needs_restart_ = false;
@@ -444,7 +453,7 @@ result<void> run_durable_view(const durable_options& options) {
   do {
     const result<void> done = start.run();
     if (!done) start.publish_failure(done.error());
-    if ((done || done.error().code == errc::cancelled) && options.is_paused()) start.publish_pause();
+    if (done || done.error().code == errc::cancelled) start.publish_stop();
     MOLDAU_TRY(done);
     earlier = total;
     current.was_owner = true;

@@ -7,6 +7,7 @@
 
 #include "sql/topic_catalog.hpp"
 #include "sql/topic_table.hpp"
+#include "views/runner/input_windows.hpp"
 
 namespace moldau::views {
 namespace {
@@ -155,6 +156,8 @@ result<definition> define_view(sql::read_options options, client::admin& admin, 
     }
   }
   MOLDAU_TRY(tables.topics.finish_statement());
+  const std::vector<std::int64_t> windows_ms = find_input_windows_ms(out.plan);
+  for (std::size_t i = 0; i < out.inputs.size(); ++i) out.inputs[i].window_ms = windows_ms[i];
   for (const view_input& input : out.plan.inputs) {
     MOLDAU_TRY_ASSIGN(const auto table, tables.topics.open(input.request));
     MOLDAU_TRY(check_migrations(*table, input, query.text, warn));

@@ -30,6 +30,11 @@ struct input_topic {
   topic_id id = {};
   std::shared_ptr<const sql::topic_layout> layout = {};
   bool is_view = false;
+  /// See `find_input_windows_ms`.
+  std::int64_t window_ms = 0;
+  /// If the view has moved on to a restored copy: the original's id, and the offsets up to which the two are equal.
+  topic_id original_id = {};
+  positions original_ends = {};
 };
 
 /// Everything that is fixed when a view is created.
@@ -50,11 +55,16 @@ struct definition {
 struct progress {
   /// It counts the view's definitions, and begins the keys of their state.
   std::uint32_t generation = 1;
+  /// The highest generation so far, which may be that of an abandoned rebuild.
+  std::uint32_t last_generation = 1;
   topic_id result_topic = {};
-  /// Another id means that the view's topics are a restored backup, or a mirror's copies.
-  topic_id state_topic = {};
-  /// The end of the result's topic after this commit, if nobody else has written to it.
+  /// The first offset of the result's topic when the view was built, and the end that its own records give it.
+  offset result_begin{0};
   offset result_end{0};
+  /// The result's topic has been searched for other producers' records up to here.
+  offset result_checked{0};
+  /// For a view without a key: the end of the last such record.
+  offset foreign_end{0};
   /// The next offset of each partition.
   positions read = {};
   /// The value of `now()`.
@@ -67,6 +77,11 @@ struct progress {
   std::uint64_t state_bytes = 0;
   /// The run of a task that has started the view last.
   std::string owner = {};
+  /// For inputs with a window: the records before `expired` have left it. Those before `expiring` existed at
+  /// `expiring_ms`, so they leave it one window later.
+  positions expired = {};
+  positions expiring = {};
+  std::int64_t expiring_ms = 0;
 };
 
 /// Infers the inputs' columns, and plans the query. The types and the sampling of `options` are those of `query`.

@@ -16,9 +16,8 @@ namespace {
 constexpr std::int64_t suspect_pause_min_ms = 60'000;
 
 std::unexpected<error> lost_input(const std::string& cause) {
-  return fail(errc::invalid_request, cause +
-                                         ". CREATE OR REPLACE MATERIALIZED VIEW with a higher 'view.revision' builds "
-                                         "the view again from the records that exist now");
+  return fail(errc::invalid_request,
+              cause + ". CREATE OR REPLACE MATERIALIZED VIEW builds the view again from the records that exist now");
 }
 
 }  // namespace

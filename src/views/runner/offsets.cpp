@@ -44,6 +44,18 @@ result<positions> list_offsets(client::admin& admin, const std::vector<topic_par
   return out;
 }
 
+result<positions> list_offsets_at(client::admin& admin, const std::vector<topic_partition>& partitions,
+                                  std::int64_t time_ms) {
+  constexpr auto committed = client::isolation::read_committed;
+  MOLDAU_TRY_ASSIGN(positions out, list_offsets(admin, partitions, client::offset_spec::latest(), committed));
+  MOLDAU_TRY_ASSIGN(const positions found,
+                    list_offsets(admin, partitions, {std::max<std::int64_t>(0, time_ms)}, committed));
+  for (const auto& [partition, at] : found) {
+    if (at != no_offset) out[partition] = at;
+  }
+  return out;
+}
+
 result<sql::offset_range> list_range(client::admin& admin, const topic_partition& partition) {
   constexpr auto all = client::isolation::read_uncommitted;
   MOLDAU_TRY_ASSIGN(const positions begins, list_offsets(admin, {partition}, client::offset_spec::earliest(), all));
@@ -67,6 +79,11 @@ std::optional<std::int64_t> tombstone_retention_ms(const std::map<std::string, s
   if (configs.empty()) return default_ms;
   if (!configs.at("cleanup.policy").contains("compact")) return std::nullopt;
   return connect::detail::parse<std::int64_t>(configs.at("delete.retention.ms")).value_or(default_ms);
+}
+
+offset position_in(const positions& all, const topic_partition& partition) {
+  const auto found = all.find(partition);
+  return found == all.end() ? offset(0) : found->second;
 }
 
 std::int64_t count_lag(const positions& read, const positions& ends) {

@@ -4,85 +4,90 @@
 
 #include <algorithm>
 
+#include "sql/partition_reader.hpp"
 #include "sql/view_status.hpp"
+#include "views/runner/query_spelling.hpp"
 
 namespace moldau::views {
 namespace {
 
-/// Empty if the new definition finds all records of this input that the old one has read or still needs.
-result<std::string> find_missing_records(client::admin& admin, const stored_view& before, const definition& after,
-                                         std::size_t index) {
-  const input_topic& input = after.inputs[index];
-  const auto known = std::ranges::find(before.definition.inputs, input.name, &input_topic::name);
-  if (known == before.definition.inputs.end()) return "";
-  // A view without a key keeps its rows.
-  const bool resumes = can_resume(before.definition, after);
-  if (known->id != input.id) {
-    return fmt::format("'{}' was deleted and created again{}", input.name,
-                       resumes ? " (if it has the old records again, their rows would be written twice)" : "");
+/// The age beyond which no record of the topic matters to the view; 0 if there is no such age.
+std::int64_t find_topic_window_ms(const definition& of, const std::string& topic) {
+  std::int64_t out = 0;
+  for (const input_topic& input : of.inputs) {
+    if (input.name != topic) continue;
+    if (input.window_ms == 0) return 0;
+    out = std::max(out, input.window_ms);
   }
-  const positions& needed = resumes ? before.progress.read : before.definition.begins;
-  const bool has_moved = std::ranges::any_of(after.begins, [&](const auto& begin) {
-    const auto first = needed.find(begin.first);
-    return begin.first.topic == input.name && begin.second > (first == needed.end() ? offset(0) : first->second);
-  });
-  if (!has_moved) return "";
-  if (after.plan.inputs[index].mode != input_mode::records) {
-    MOLDAU_TRY_ASSIGN(const auto configs, read_topic_configs(admin, input.name));
-    if (!configs.empty() && configs.at("cleanup.policy") == "compact") return "";
-  }
-  return fmt::format("retention has removed records of '{}'", input.name);
+  return out;
 }
 
-}  // namespace
-
-bool has_same_plan(const definition& before, const definition& after) {
-  if (before.query.key_type != after.query.key_type || before.query.value_type != after.query.value_type ||
-      before.inputs.size() != after.inputs.size()) {
-    return false;
+/// A transaction's marker leaves the same gap as compaction.
+result<bool> has_gap(sql::read_context& context, const sql::offset_range& range) {
+  sql::partition_reader reader(context, range);
+  for (offset next = range.begin; next < range.end; next = next + 1) {
+    MOLDAU_TRY_ASSIGN(const record_view* const record, reader.next());
+    if (record == nullptr || record->offset != next) return true;
   }
-  plan compared = after.plan;
-  for (std::size_t i = 0; i < before.inputs.size(); ++i) {
-    const auto is_same_column = [&](std::size_t was, std::size_t now) {
-      const sql::column& left = before.inputs[i].layout->columns.at(was);
-      const sql::column& right = after.inputs[i].layout->columns.at(now);
-      return left.name == right.name && sql::type_text(left) == sql::type_text(right);
-    };
-    const view_input& was = before.plan.inputs[i];
-    if (before.inputs[i].id != after.inputs[i].id ||
-        !std::ranges::equal(was.columns, compared.inputs[i].columns, is_same_column)) {
-      return false;
-    }
-    // New fields move the others.
-    compared.inputs[i].columns = was.columns;
-    compared.inputs[i].request.name = was.request.name;
-  }
-  return write_plan(compared) == write_plan(before.plan);
+  return false;
 }
 
-result<void> check_history(client::admin& admin, const std::string& view, const stored_view& before,
-                           const definition& after) {
-  if (!before.progress.is_loaded && before.definition.plan.key != key_kind::none) return {};
-  for (std::size_t i = 0; i < after.inputs.size(); ++i) {
-    MOLDAU_TRY_ASSIGN(const std::string cause, find_missing_records(admin, before, after, i));
-    if (cause.empty()) continue;
-    return fail(errc::invalid_request,
-                fmt::format("{}, so a rebuild of the view '{}' would lack the earlier records\n  to build it from the "
-                            "records that exist now, add WITH ('view.revision' = '{}'), or set that property in its "
-                            "configuration",
-                            cause, view, before.definition.revision + 1));
+/// For each partition of an input: the offset from which its records still matter to both queries.
+result<positions> find_needed_begins(client::admin& admin, const stored_view& before, const definition& after,
+                                     const client::described_topic& topic, const positions& begins) {
+  positions out;
+  for (const auto& [partition, begin] : begins) out[partition] = position_in(before.definition.begins, partition);
+  const auto raise_to = [&](const positions& expired) {
+    for (auto& [partition, needed] : out) needed = std::max(needed, position_in(expired, partition));
+  };
+  const std::int64_t old_window_ms = find_topic_window_ms(before.definition, topic.name);
+  if (old_window_ms > 0) {
+    raise_to(before.progress.expired);
+    if (after.created_ms - before.progress.expiring_ms > old_window_ms) raise_to(before.progress.expiring);
   }
-  return {};
+  for (const std::int64_t window_ms : {old_window_ms, find_topic_window_ms(after, topic.name)}) {
+    if (window_ms == 0) continue;
+    MOLDAU_TRY_ASSIGN(positions recent, list_offsets_at(admin, list_partitions(topic), after.created_ms - window_ms));
+    // Only a remaining record from before the window shows that the removed ones were that old too.
+    std::erase_if(recent, [&](const auto& one) { return one.second <= begins.at(one.first); });
+    raise_to(recent);
+  }
+  return out;
+}
+
+result<std::string> find_input_loss(sql::read_context& context, client::admin& admin, const stored_view& before,
+                                    const definition& after, std::size_t index) {
+  const input_topic& input = before.definition.inputs[index];
+  MOLDAU_TRY_ASSIGN(const auto topic, describe_topic(admin, input.name));
+  if (!topic || topic->id != input.id)
+    return fmt::format("'{}' was deleted{}", input.name, topic ? " and created again" : "");
+  MOLDAU_TRY_ASSIGN(
+      const positions begins,
+      list_offsets(admin, list_partitions(*topic), client::offset_spec::earliest(), client::isolation::read_committed));
+  MOLDAU_TRY_ASSIGN(const positions needed, find_needed_begins(admin, before, after, *topic, begins));
+  MOLDAU_TRY_ASSIGN(const auto configs, read_topic_configs(admin, input.name));
+  // Compaction keeps all that `latest` and `lookup` need.
+  const bool may_have_gaps =
+      before.definition.plan.inputs[index].mode == input_mode::records && tombstone_retention_ms(configs);
+  for (const auto& [partition, begin] : begins) {
+    const sql::offset_range counted{partition, needed.at(partition), position_in(before.progress.read, partition)};
+    if (counted.size() == 0) continue;
+    if (begin > counted.begin) return fmt::format("retention has removed records of '{}' that it has read", input.name);
+    if (!may_have_gaps) continue;
+    MOLDAU_TRY_ASSIGN(const bool is_incomplete, has_gap(context, counted));
+    if (is_incomplete) return fmt::format("compaction may have removed records of '{}' that it has read", input.name);
+  }
+  return "";
 }
 
 result<void> check_cycle(sql::read_context& context, client::admin& admin, const std::string& view,
-                         const definition& after) {
+                         const definition& planned) {
   std::vector<std::string> names;
-  for (const input_topic& input : after.inputs) {
+  for (const input_topic& input : planned.inputs) {
     if (input.is_view) names.push_back(input.name);
   }
   for (std::size_t i = 0; i < names.size(); ++i) {
-    // The user may lack the right to read its state topic.
+    // The user may lack the right to read its state topic. The worker checks again.
     const sql::view_status status = sql::read_view_status(context, admin, names[i]).value_or(sql::view_status());
     for (const std::string& input : status.input_views) {
       if (input == view) {
@@ -93,6 +98,82 @@ result<void> check_cycle(sql::read_context& context, client::admin& admin, const
     }
   }
   return {};
+}
+
+}  // namespace
+
+result<start_kind> choose_start(client::admin& admin, const std::optional<stored_view>& stored,
+                                const view_request& request) {
+  if (!stored || request.revision > stored->definition.revision ||
+      request.discarded_ms == stored->definition.created_ms) {
+    return start_kind::build;
+  }
+  MOLDAU_TRY_ASSIGN(const bool is_same, is_same_query(admin, stored->definition, request.query));
+  if (is_same) return start_kind::keep;
+  if (!stored->previous || request.discarded_ms == stored->previous->definition.created_ms) return start_kind::build;
+  MOLDAU_TRY_ASSIGN(const bool is_previous, is_same_query(admin, stored->previous->definition, request.query));
+  return is_previous ? start_kind::go_back : start_kind::build;
+}
+
+result<void> keep_stored_spelling(client::admin& admin, const std::optional<stored_view>& stored, view_query& query) {
+  if (!stored) return {};
+  view_query compared = query;
+  compared.samples_all = stored->definition.query.samples_all;
+  MOLDAU_TRY_ASSIGN(const bool is_same, is_same_query(admin, stored->definition, compared));
+  if (is_same) query.text = stored->definition.query.text;
+  return {};
+}
+
+result<std::string> find_loss(sql::read_context& context, client::admin& admin, const stored_view& before,
+                              const definition& after, bool has_records) {
+  const plan& old_plan = before.definition.plan;
+  // A view without a key keeps its rows, and a first load has published none.
+  if (old_plan.key == key_kind::none ? old_plan.is_stateless || !has_records : !before.progress.is_loaded) return "";
+  for (std::size_t i = 0; i < old_plan.inputs.size(); ++i) {
+    // The author of another query expects other rows.
+    if (old_plan.inputs[i].mode == input_mode::lookup && after.query.text == before.definition.query.text)
+      return "it would join its old records with today's rows of lookup()";
+    MOLDAU_TRY_ASSIGN(std::string loss, find_input_loss(context, admin, before, after, i));
+    if (!loss.empty()) return loss;
+  }
+  return "";
+}
+
+bool accepts_loss(const stored_view& stored, const view_request& request) {
+  return request.discarded_ms == stored.definition.created_ms ||
+         request.discarded_ms == stored.published().definition.created_ms;
+}
+
+std::string explain_discarding(const stored_view& of) {
+  return fmt::format(
+      "To build it from the records that exist now, run CREATE OR REPLACE MATERIALIZED VIEW ... WITH ('{0}' = 'true') "
+      "AS ..., or set {0}={1} in its connector's configuration",
+      discard_property, of.definition.created_ms);
+}
+
+result<bool> check_build(sql::read_context& context, client::admin& admin, const std::optional<stored_view>& stored,
+                         const view_request& request, const definition& planned) {
+  MOLDAU_TRY_ASSIGN(const bool has_records, check_result_topic(admin, request.name, stored));
+  MOLDAU_TRY(check_cycle(context, admin, request.name, planned));
+  if (!stored) return has_records;
+  const stored_view& before = stored->published();
+  if (has_records) MOLDAU_TRY(check_replacement(request.name, before.definition, planned));
+  if (accepts_loss(*stored, request)) return has_records;
+  MOLDAU_TRY_ASSIGN(const std::string loss, find_loss(context, admin, before, planned, has_records));
+  if (loss.empty()) return has_records;
+  return fail(
+      errc::invalid_request,
+      fmt::format("a rebuild of the view '{}' would lose its history, because {}\n  It keeps its state with its "
+                  "earlier query, and a new view can have another name. {}",
+                  request.name, loss, explain_discarding(*stored)));
+}
+
+result<void> check_dead_letter_topic(client::admin& admin, const std::string& topic) {
+  if (topic.empty()) return {};
+  // Most logins may not see another view's state topic.
+  const auto state = describe_topic(admin, sql::view_state_topic(topic));
+  if (!state || !*state) return {};
+  return fail(errc::invalid_request, fmt::format("'{}' is a view's topic, so it can't take dead letters", topic));
 }
 
 }  // namespace moldau::views

@@ -1,22 +1,56 @@
 #pragma once
 
+#include <cstdint>
+#include <optional>
 #include <string>
 
 #include "views/runner/stored_view.hpp"
 
-/// The checks before a view gets a new definition. `CREATE`, `apply` and the worker all make them.
+/// Decides whether a view is built again, and refuses a rebuild that would do harm. `CREATE`, `apply` and the worker
+/// all use these functions.
 namespace moldau::views {
 
-/// Whether the queries differ only in their spelling, so that the state of `before` serves `after` too.
-[[nodiscard]] bool has_same_plan(const definition& before, const definition& after);
+inline constexpr const char* revision_property = "view.revision";
+inline constexpr const char* discard_property = "view.discard.history";
 
-/// Refuses a rebuild that would lack records which the view has read or still needs. The message names the higher
-/// `view.revision` with which the user accepts that. Errors: `invalid_request`.
-[[nodiscard]] result<void> check_history(client::admin& admin, const std::string& view, const stored_view& before,
-                                         const definition& after);
+/// The part of a connector's configuration that can cause a rebuild.
+struct view_request {
+  std::string name;
+  view_query query;
+  std::int64_t revision = 0;
+  /// The `created_ms` of the definition whose history the user gives up. So that consent holds for one rebuild of one
+  /// view, however long it stays in a file.
+  std::int64_t discarded_ms = 0;
+};
 
-/// Refuses a query that reads its own view through other views. Errors: `invalid_request`.
-[[nodiscard]] result<void> check_cycle(sql::read_context& context, client::admin& admin, const std::string& view,
-                                       const definition& after);
+enum class start_kind : std::uint8_t {
+  keep,
+  /// Abandons an unfinished rebuild, and goes on with `stored_view::previous`.
+  go_back,
+  build,
+};
+
+[[nodiscard]] result<start_kind> choose_start(client::admin& admin, const std::optional<stored_view>& stored,
+                                              const view_request& request);
+
+/// If the query is the stored one in another spelling, it gets the stored spelling.
+[[nodiscard]] result<void> keep_stored_spelling(client::admin& admin, const std::optional<stored_view>& stored,
+                                                view_query& query);
+
+/// The reason why `after` can't compute again what `before` has counted; empty if it can.
+[[nodiscard]] result<std::string> find_loss(sql::read_context& context, client::admin& admin, const stored_view& before,
+                                            const definition& after, bool has_records);
+[[nodiscard]] bool accepts_loss(const stored_view& stored, const view_request& request);
+/// Begins with "To", and tells how to accept a loss.
+[[nodiscard]] std::string explain_discarding(const stored_view& of);
+
+/// Refuses another's topic, another key, a cycle of views, and a loss that the request doesn't accept. Returns whether
+/// the view's topic has records. Errors: `invalid_request`, with the remedy.
+[[nodiscard]] result<bool> check_build(sql::read_context& context, client::admin& admin,
+                                       const std::optional<stored_view>& stored, const view_request& request,
+                                       const definition& planned);
+
+/// Refuses a dead letter topic that is a view's. `topic` may be empty.
+[[nodiscard]] result<void> check_dead_letter_topic(client::admin& admin, const std::string& topic);
 
 }  // namespace moldau::views

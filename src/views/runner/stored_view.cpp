@@ -76,19 +76,14 @@ result<std::optional<stored_view>> read_last_commit(sql::read_context& context, 
   stored_view out;
   MOLDAU_TRY_ASSIGN(out.definition, read_definition(*definition_text, context.options().registry));
   MOLDAU_TRY_ASSIGN(out.progress, read_progress(*progress_text));
+  const json record = json::parse(*definition_text);
+  if (!record.contains("previous_definition")) return out;
+  stored_view previous;
+  MOLDAU_TRY_ASSIGN(previous.definition,
+                    read_definition(record.value("previous_definition", ""), context.options().registry));
+  MOLDAU_TRY_ASSIGN(previous.progress, read_progress(record.value("previous_progress", "")));
+  out.previous = std::make_shared<stored_view>(std::move(previous));
   return out;
-}
-
-/// A restore and a mirror keep the offsets, but give each topic a new id.
-result<void> adopt_copied_topics(client::admin& admin, const std::string& view, stored_view& stored) {
-  const auto adopt = [&](const std::string& name, topic_id& id) -> result<void> {
-    MOLDAU_TRY_ASSIGN(const auto topic, describe_topic(admin, name));
-    if (topic) id = topic->id;
-    return {};
-  };
-  stored.is_copy = true;
-  for (input_topic& input : stored.definition.inputs) MOLDAU_TRY(adopt(input.name, input.id));
-  return adopt(view, stored.progress.result_topic);
 }
 
 }  // namespace
@@ -99,6 +94,9 @@ std::string write_definition(const definition& from) {
     inputs.push_back({{"topic", input.name},
                       {"id", input.id.to_string()},
                       {"is_view", input.is_view},
+                      {"window_ms", input.window_ms},
+                      {"original_id", input.original_id.to_string()},
+                      {"original_ends", write_positions(input.original_ends)},
                       {"layout", write_layout(*input.layout)}});
   const json out = {{"version", stored_format_version},    {"query", from.query.text},
                     {"time_zone", from.query.time_zone},   {"key_type", from.query.key_type},
@@ -107,6 +105,15 @@ std::string write_definition(const definition& from) {
                     {"inputs", std::move(inputs)},         {"begins", write_positions(from.begins)},
                     {"ends", write_positions(from.ends)},  {"created_ms", from.created_ms}};
   return out.dump(-1, ' ', false, json::error_handler_t::replace);
+}
+
+std::string write_definition_record(const definition& from, const stored_view* previous) {
+  json out = json::parse(write_definition(from));
+  if (previous != nullptr) {
+    out["previous_definition"] = write_definition(previous->definition);
+    out["previous_progress"] = write_progress(previous->progress);
+  }
+  return out.dump();
 }
 
 result<definition> read_definition(std::string_view text, const std::optional<schema::registry_client>& registry) {
@@ -126,7 +133,10 @@ result<definition> read_definition(std::string_view text, const std::optional<sc
                             .id = read_topic_id(input.at("id")),
                             .layout = std::make_shared<sql::topic_layout>(
                                 read_layout(input.at("layout"), input.at("topic").get<std::string>(), registry)),
-                            .is_view = input.at("is_view")});
+                            .is_view = input.at("is_view"),
+                            .window_ms = input.at("window_ms"),
+                            .original_id = read_topic_id(input.at("original_id")),
+                            .original_ends = read_positions(input.at("original_ends"))});
     }
     return out;
   });
@@ -135,32 +145,44 @@ result<definition> read_definition(std::string_view text, const std::optional<sc
 std::string write_progress(const progress& from) {
   const json out = {{"version", stored_format_version},
                     {"generation", from.generation},
+                    {"last_generation", from.last_generation},
                     {"result_topic", from.result_topic.to_string()},
-                    {"state_topic", from.state_topic.to_string()},
+                    {"result_begin", from.result_begin.value()},
                     {"result_end", from.result_end.value()},
+                    {"result_checked", from.result_checked.value()},
+                    {"foreign_end", from.foreign_end.value()},
                     {"read", write_positions(from.read)},
                     {"clock_us", from.clock_us},
                     {"caught_up_ms", from.caught_up_ms},
                     {"is_loaded", from.is_loaded},
                     {"skipped_records", from.skipped_records},
                     {"state_bytes", from.state_bytes},
-                    {"owner", from.owner}};
+                    {"owner", from.owner},
+                    {"expired", write_positions(from.expired)},
+                    {"expiring", write_positions(from.expiring)},
+                    {"expiring_ms", from.expiring_ms}};
   return out.dump();
 }
 
 result<progress> read_progress(std::string_view text) {
   return read_versioned(text, "progress", [](const json& from) -> result<progress> {
     return progress{.generation = from.at("generation"),
+                    .last_generation = from.at("last_generation"),
                     .result_topic = read_topic_id(from.at("result_topic")),
-                    .state_topic = read_topic_id(from.at("state_topic")),
+                    .result_begin = offset(from.at("result_begin").get<std::int64_t>()),
                     .result_end = offset(from.at("result_end").get<std::int64_t>()),
+                    .result_checked = offset(from.at("result_checked").get<std::int64_t>()),
+                    .foreign_end = offset(from.at("foreign_end").get<std::int64_t>()),
                     .read = read_positions(from.at("read")),
                     .clock_us = from.at("clock_us"),
                     .caught_up_ms = from.at("caught_up_ms"),
                     .is_loaded = from.at("is_loaded"),
                     .skipped_records = from.at("skipped_records"),
                     .state_bytes = from.at("state_bytes"),
-                    .owner = from.at("owner")};
+                    .owner = from.at("owner"),
+                    .expired = read_positions(from.at("expired")),
+                    .expiring = read_positions(from.at("expiring")),
+                    .expiring_ms = from.at("expiring_ms")};
   });
 }
 
@@ -170,8 +192,6 @@ result<std::optional<stored_view>> read_stored_view(sql::read_context& context, 
   MOLDAU_TRY_ASSIGN(const auto described, describe_topic(admin, topic));
   if (!described || described->partitions.size() < 2) return std::nullopt;
   auto stored = read_last_commit(context, admin, topic, ends);
-  if (stored && *stored && (*stored)->progress.state_topic != described->id)
-    MOLDAU_TRY(adopt_copied_topics(admin, view, **stored));
   if (stored) return stored;
   // The view may have been dropped meanwhile.
   const auto remaining = describe_topic(admin, topic);

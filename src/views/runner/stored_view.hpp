@@ -1,5 +1,6 @@
 #pragma once
 
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -26,9 +27,15 @@ inline constexpr std::string_view progress_key = "progress";
 struct stored_view {
   views::definition definition;
   views::progress progress;
-  /// The state topic is a copy, as after a restore. The other topics' ids have been replaced by the current ones.
-  bool is_copy = false;
+  /// The view that an unfinished rebuild replaces. Its state and its result still exist.
+  std::shared_ptr<const stored_view> previous = {};
+
+  /// The view whose rows are in the topic.
+  [[nodiscard]] const stored_view& published() const { return previous ? *previous : *this; }
 };
+
+/// The value of the definition's record. `previous` may be null.
+[[nodiscard]] std::string write_definition_record(const definition& from, const stored_view* previous);
 
 /// Reads the last commit; nothing if there is none. With `read_uncommitted` it waits for open transactions, as the
 /// view's new owner must.

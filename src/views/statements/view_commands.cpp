@@ -1,15 +1,19 @@
 #include "views/statements/view_commands.hpp"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
+#include <ranges>
 
 #include "base/topic_name.hpp"
 #include "data/json.hpp"
 #include "moldau/connect/config.hpp"
+#include "sql/partition_reader.hpp"
 #include "sql/view_table.hpp"
-#include "views/runner/replacement.hpp"
-#include "views/runner/stored_view.hpp"
+#include "views/runner/copied_topics.hpp"
+#include "views/runner/query_spelling.hpp"
+#include "views/statements/view_config_check.hpp"
 
 namespace moldau::views {
 namespace {
@@ -38,8 +42,6 @@ class view_commands {
   }
 
  private:
-  enum class rebuild : std::uint8_t { none, for_new_columns, needed };
-
   static constexpr std::int64_t poll_interval_ns = 100'000'000;
 
   result<std::optional<views::stored_view>> read_stored(const std::string& view) {
@@ -67,22 +69,49 @@ class view_commands {
   }
 
   /// A replacement from another session must not change the rows through that session's defaults.
-  void keep_settings(const views::view_query& before, views::view_query& after) const {
+  result<void> keep_settings(const views::stored_view& stored, views::view_query& after) {
     const views::view_query defaults{.text = {}};
-    if (!with_.has_time_zone) after.time_zone = before.time_zone;
-    // Another query may read other topics.
-    if (after.text != before.text) return;
-    if (after.key_type == defaults.key_type) after.key_type = before.key_type;
-    if (after.value_type == defaults.value_type) after.value_type = before.value_type;
-    after.samples_all |= before.samples_all;
+    if (!with_.has_time_zone) after.time_zone = stored.definition.query.time_zone;
+    for (const views::definition* const known : {&stored.definition, &stored.published().definition}) {
+      const views::view_query& before = known->query;
+      views::view_query respelled = before;
+      respelled.text = after.text;
+      MOLDAU_TRY_ASSIGN(const bool is_same, views::is_same_query(admin_, *known, respelled));
+      // Another query may read other topics.
+      if (!is_same) continue;
+      after.text = before.text;
+      if (after.key_type == defaults.key_type) after.key_type = before.key_type;
+      if (after.value_type == defaults.value_type) after.value_type = before.value_type;
+      after.samples_all |= before.samples_all;
+      break;
+    }
+    return {};
+  }
+
+  /// Gives no warnings, because the statement may be planned again.
+  result<views::definition> define_quietly(const views::view_query& query) {
+    sql::read_options quiet = reads_.options();
+    quiet.on_warning = [](std::string_view) {};
+    return with_.define(quiet, admin_, query);
   }
 
   /// Writes the names of `name(a, b)` into the query, so that the connector's configuration has them too.
-  result<void> rename_columns(views::view_query& query) {
-    sql::read_options quiet = reads_.options();
-    quiet.on_warning = [](std::string_view) {};
-    MOLDAU_TRY_ASSIGN(const views::definition planned, with_.define(quiet, admin_, query));
+  result<void> rename_columns(views::view_query& query, const std::optional<views::stored_view>& replaced) {
     const std::vector<std::string>& names = statement_.column_names;
+    if (replaced) {
+      // The same statement needs no sample.
+      const views::definition& known = replaced->definition;
+      views::view_query repeated = known.query;
+      repeated.text =
+          fmt::format("{} FROM ({}\n)", known.query.text.substr(0, known.query.text.find(" FROM (")), query.text);
+      MOLDAU_TRY_ASSIGN(const bool is_same, views::is_same_query(admin_, known, repeated));
+      if (is_same && std::ranges::equal(names, known.plan.columns | std::views::take(names.size()), {}, {},
+                                        &views::view_column::name)) {
+        query.text = known.query.text;
+        return {};
+      }
+    }
+    MOLDAU_TRY_ASSIGN(const views::definition planned, define_quietly(query));
     if (names.size() > planned.plan.columns.size()) {
       return fail(errc::invalid_request, fmt::format("the view has {} names for its columns, but its query has only {}",
                                                      names.size(), planned.plan.columns.size()));
@@ -97,12 +126,12 @@ class view_commands {
     return {};
   }
 
-  /// Plans the statement's query as the worker will, and completes the connector's configuration.
-  result<views::definition> define(std::map<std::string, std::string>& config,
-                                   const std::optional<views::stored_view>& replaced) {
+  /// Adds the statement's query and the session's settings to the connector's configuration.
+  result<void> configure(std::map<std::string, std::string>& config,
+                         const std::optional<views::stored_view>& replaced) {
     views::view_query query = make_view_query(with_.reading, statement_.query, with_.time_zone);
-    if (!statement_.column_names.empty()) MOLDAU_TRY(rename_columns(query));
-    if (replaced) keep_settings(replaced->definition.query, query);
+    if (!statement_.column_names.empty()) MOLDAU_TRY(rename_columns(query, replaced));
+    if (replaced) MOLDAU_TRY(keep_settings(*replaced, query));
     const auto settle = [&](const char* property, std::string& value, std::string_view fallback) {
       if (config.contains(property)) value = config.at(property);
       if (value != fallback) config[property] = value;
@@ -112,19 +141,25 @@ class view_commands {
     settle("view.key.type", query.key_type, "auto");
     settle("view.value.type", query.value_type, "auto");
     settle("view.sample.all", samples_all, "false");
-    query.samples_all = sql::fold_case(samples_all) == "true";
     if (with_.reading.skips_bad_records) config.try_emplace("errors.tolerance", "all");
     config["connector.class"] = "MaterializedView";
     config["view.name"] = name_;
     config["view.query"] = query.text;
-    auto defined = with_.define(reads_.options(), admin_, query);
-    // Retention may have removed the records from which the columns were inferred.
-    if (!defined && replaced && replaced->definition.query == query &&
-        (defined.error().code == errc::invalid_request || defined.error().code == errc::unknown_topic_or_partition)) {
-      planning_error_ = defined.error();
-      defined = replaced->definition;
+    if (const auto discards = config.find(discard_property); discards != config.end()) {
+      const std::string text = sql::fold_case(discards->second);
+      if (text == "true" && replaced) {
+        discards->second = std::to_string(replaced->definition.created_ms);
+      } else if (text == "true" || text == "false") {
+        config.erase(discards);
+      }
     }
-    MOLDAU_TRY_ASSIGN(views::definition planned, std::move(defined));
+    return {};
+  }
+
+  /// Plans the configured query as the worker will, and adds the registry if an input may need it.
+  result<views::definition> define(std::map<std::string, std::string>& config) {
+    MOLDAU_TRY_ASSIGN(views::definition planned,
+                      with_.define(reads_.options(), admin_, read_view_request(config).query));
     for (const views::input_topic& input : planned.inputs) {
       if (input.name == name_) return fail(errc::invalid_request, "a view can't read its own topic");
       // An empty topic's columns can only have come from the registry.
@@ -142,8 +177,9 @@ class view_commands {
       MOLDAU_TRY_ASSIGN(stored, read_stored(name_));
     }
     if (!statement_.query.empty()) {
-      MOLDAU_TRY_ASSIGN(const views::definition planned, define(statement_.properties, stored));
-      return planning_error_ ? std::unexpected(*planning_error_) : print_explanation(planned);
+      MOLDAU_TRY(configure(statement_.properties, stored));
+      MOLDAU_TRY_ASSIGN(const views::definition planned, define(statement_.properties));
+      return print_explanation(planned);
     }
     if (!stored) return fail(errc::invalid_request, fmt::format("there is no materialized view '{}'", name_));
     return print_explanation(stored->definition);
@@ -171,73 +207,111 @@ class view_commands {
     auto found = read_stored(name_);
     // The worker creates a new view's state topic, so the user needs no right on it.
     if (!before && is_denied(found)) found = std::nullopt;
-    MOLDAU_TRY_ASSIGN(const auto stored, std::move(found));
-    MOLDAU_TRY_ASSIGN(const views::definition planned, define(connector.config, stored));
+    MOLDAU_TRY_ASSIGN(auto stored, std::move(found));
+    bool is_copy = false;
+    if (stored) {
+      MOLDAU_TRY_ASSIGN(is_copy, views::adopt_copied_topics(admin_, name_, *stored));
+    }
+    MOLDAU_TRY(configure(connector.config, stored));
+    if (before) keep_login(*before, connector);
+    if (stored) {
+      const bool is_same = read_view_request(connector.config).query == stored->definition.query;
+      set_revision(connector, *stored, is_same && before && !is_copy && repeats_remedy(*before, connector));
+    }
+    const view_request request = read_view_request(connector.config);
+    MOLDAU_TRY_ASSIGN(const start_kind kind, views::choose_start(admin_, stored, request));
+    MOLDAU_TRY_ASSIGN(const views::definition target,
+                      kind == start_kind::build  ? plan_build(connector, stored, request)
+                      : kind == start_kind::keep ? plan_continuation(connector, before, stored->definition)
+                                                 : plan_continuation(connector, before, stored->previous->definition));
+    if (const auto letters = connector.config.find("errors.deadletterqueue.topic.name");
+        letters != connector.config.end())
+      MOLDAU_TRY(views::check_dead_letter_topic(admin_, letters->second));
+    if (stored && before && before->state == "FAILED") failed_heartbeat_ms_ = read_heartbeat_ms();
+    MOLDAU_TRY(connectors_.store(connector, !before));
+    if (before && before->state == "FAILED" && before->config == connector.config)
+      MOLDAU_TRY(connectors_.restart(connector));
+    return wait_until_current(request, target.ends, before);
+  }
+
+  /// A replacement must not give the view the worker's rights just because it doesn't repeat the login.
+  static void keep_login(const view_connector& before, view_connector& after) {
+    const auto is_override = [](const auto& property) { return property.first.contains(".override."); };
+    if (std::ranges::any_of(after.config, is_override)) {
+      std::erase_if(after.config, [&](const auto& one) { return is_override(one) && one.second.empty(); });
+    } else {
+      std::ranges::copy_if(before.config, std::inserter(after.config, after.config.end()), is_override);
+    }
+  }
+
+  /// Whether the view's error asks for a replacement, and the statement changes nothing else that could help.
+  static bool repeats_remedy(view_connector before, view_connector after) {
+    // The worker's refusal of a rebuild names a replacement too, but a return to the earlier query must not be one.
+    if (before.message.starts_with("a rebuild of the view")) return false;
+    for (const char* const ignored : {revision_property, discard_property, "schema.registry.url", "view.query"}) {
+      before.config.erase(ignored);
+      after.config.erase(ignored);
+    }
+    return before.state == "FAILED" && before.message.contains("CREATE OR REPLACE") && before.config == after.config;
+  }
+
+  static void set_revision(view_connector& connector, const views::stored_view& stored, bool rebuilds) {
+    const std::int64_t revision = stored.definition.revision + (rebuilds ? 1 : 0);
+    if (revision > 0) connector.config.try_emplace(revision_property, std::to_string(revision));
+  }
+
+  result<views::definition> plan_build(view_connector& connector, const std::optional<views::stored_view>& stored,
+                                       const view_request& request) {
+    MOLDAU_TRY_ASSIGN(views::definition planned, define(connector.config));
     if (with_.check_rights) MOLDAU_TRY(with_.check_rights(connector.config, planned));
     // An empty topic may come from a sink's consumer, which creates it again after each deletion.
-    auto checked = views::check_result_topic(admin_, name_, stored);
-    if (!checked && checked.error().code == errc::invalid_request && !before && !stored) {
+    if (const auto own = views::check_result_topic(admin_, name_, stored);
+        !own && own.error().code == errc::invalid_request && !stored) {
       return fail(
           errc::invalid_request,
           fmt::format("the topic '{0}' exists, and is no view's; a DROP without DELETE TOPIC also leaves one behind\n  "
                       "choose another name, or delete the topic with its records: moldau topic delete {0}",
                       name_));
     }
-    MOLDAU_TRY_ASSIGN(const bool has_records, std::move(checked));
-    std::int64_t revision = read_revision(connector);
-    if (stored) {
-      MOLDAU_TRY_ASSIGN(revision, choose_revision(planned, *stored, has_records, before, connector));
-    }
-    if (revision > 0) connector.config["view.revision"] = std::to_string(revision);
-    MOLDAU_TRY(connectors_.store(connector, !before));
-    if (before) note_removed_logins(*before, connector);
-    return wait_until_current(revision, planned, before);
+    MOLDAU_TRY(views::check_build(reads_, admin_, stored, request, planned));
+    if (stored) MOLDAU_TRY(check_readers(stored->published().definition.plan, planned.plan));
+    return planned;
   }
 
-  static std::int64_t read_revision(const view_connector& of) {
-    const auto found = of.config.find("view.revision");
-    return found == of.config.end() ? 0 : connect::detail::parse<std::int64_t>(found->second).value_or(0);
+  /// The view goes on with a stored definition, so the inputs needn't have any record. Returns it with today's ends.
+  result<views::definition> plan_continuation(view_connector& connector, const std::optional<view_connector>& before,
+                                              views::definition kept) {
+    if (before && before->config.contains("schema.registry.url")) {
+      connector.config.insert(*before->config.find("schema.registry.url"));
+    } else if (!before && with_.reading.registry && std::ranges::any_of(kept.inputs, [](const views::input_topic& one) {
+                 return one.layout->decodes_keys || one.layout->decodes_values;
+               })) {
+      connector.config.try_emplace("schema.registry.url", with_.registry_url);
+    }
+    if (with_.check_rights) MOLDAU_TRY(with_.check_rights(connector.config, kept));
+    note_new_columns(kept);
+    // The view itself reports an input that is gone.
+    kept.ends = list_input_ends(kept).value_or(kept.ends);
+    return kept;
   }
 
-  void note_removed_logins(const view_connector& before, const view_connector& after) const {
-    std::vector<std::string> removed;
-    for (const auto& [name, text] : before.config) {
-      if (name.contains(".override.") && !after.config.contains(name)) removed.push_back(name);
+  /// A star may select new fields by now, and an input view may have other types. A sample's types prove nothing.
+  void note_new_columns(const views::definition& kept) {
+    const bool has_certain_types = std::ranges::all_of(kept.inputs, &views::input_topic::is_view);
+    if (!has_certain_types && !kept.query.text.contains('*') && sql::fold_case(kept.query.text).starts_with("select"))
+      return;
+    const auto fresh = define_quietly(kept.query);
+    if (!fresh) return;
+    std::vector<std::string> added;
+    for (const views::view_column& column : fresh->plan.columns) {
+      const auto known = std::ranges::find(kept.plan.columns, column.name, &views::view_column::name);
+      if (known == kept.plan.columns.end() || (has_certain_types && known->type != column.type))
+        added.push_back(sql::quote_name(column.name) + " " + column.type);
     }
-    if (removed.empty()) return;
-    with_.note(fmt::format("the view now uses the worker's settings for {}; repeat them in WITH to keep its own",
-                           fmt::join(removed, ", ")));
-  }
-
-  /// A revision above the stored one rebuilds the view. Only the user may choose it if the view would lose its history.
-  result<std::int64_t> choose_revision(const views::definition& planned, const views::stored_view& stored,
-                                       bool has_records, const std::optional<view_connector>& before,
-                                       const view_connector& after) {
-    const std::int64_t current = stored.definition.revision;
-    const bool is_forced = read_revision(after) > current;
-    const bool has_failed = before && before->state == "FAILED";
-    const rebuild wanted = is_forced ? rebuild::needed : find_rebuild(planned, stored.definition, before, after);
-    // A view that has failed would meet a wrong query's error again.
-    if (planning_error_ &&
-        (wanted == rebuild::needed || (has_failed && planning_error_->code == errc::invalid_request)))
-      return std::unexpected(*planning_error_);
-    if (wanted == rebuild::none) return current;
-    if (has_records) MOLDAU_TRY(views::check_replacement(name_, stored.definition, planned));
-    MOLDAU_TRY(check_readers(stored.definition.plan, planned.plan));
-    MOLDAU_TRY(views::check_cycle(reads_, admin_, name_, planned));
-    if (is_forced) return read_revision(after);
-    auto kept = views::check_history(admin_, name_, stored, planned);
-    if (kept) return current + 1;
-    if (wanted == rebuild::for_new_columns && kept.error().code == errc::invalid_request) {
-      with_.note("the view keeps its columns, because " + kept.error().message);
-      return current;
-    }
-    if (has_failed) {
-      kept.error().message += fmt::format(
-          "\n  a change of its properties and 'moldau connect restart' keep its state. It has stopped because: {}",
-          before->message);
-    }
-    return std::unexpected(kept.error());
+    if (added.empty()) return;
+    with_.note(
+        fmt::format("the view keeps its columns, although its query now gives {}; WITH ('{}' = '{}') takes those",
+                    fmt::join(added, ", "), revision_property, kept.revision + 1));
   }
 
   /// The state of an unrelated view must not matter, because it may be deleted at this moment.
@@ -271,28 +345,25 @@ class view_commands {
     return {};
   }
 
-  /// A change of other properties keeps the state, which may remember records that retention has removed. So does a
-  /// deployment that repeats the statement.
-  static rebuild find_rebuild(const views::definition& planned, const views::definition& stored,
-                              std::optional<view_connector> before, view_connector after) {
-    if (stored.query != planned.query) return views::has_same_plan(stored, planned) ? rebuild::none : rebuild::needed;
-    if (!before) return rebuild::none;
-    before->config.erase("view.revision");
-    after.config.erase("view.revision");
-    if (before->config != after.config) return rebuild::none;
-    if (before->state == "FAILED") return rebuild::needed;
-    // Another sample of the same records may give other types, or lack a field. Only a view's types are certain.
-    const bool has_certain_types = std::ranges::all_of(planned.inputs, &views::input_topic::is_view);
-    const auto is_known = [&](const views::view_column& column) {
-      const auto known = std::ranges::find(stored.plan.columns, column.name, &views::view_column::name);
-      return known != stored.plan.columns.end() && (known->type == column.type || !has_certain_types);
-    };
-    const bool can_change = planned.plan.key != views::key_kind::none || views::can_resume(stored, planned);
-    return can_change && !std::ranges::all_of(planned.plan.columns, is_known) ? rebuild::for_new_columns
-                                                                              : rebuild::none;
+  std::int64_t read_heartbeat_ms() {
+    return sql::read_view_status(reads_, admin_, name_).value_or(sql::view_status()).current_ms;
   }
 
-  result<void> wait_until_current(std::int64_t revision, const views::definition& planned,
+  /// Whether the stored view is the requested one, and has read up to `ends`.
+  result<bool> is_current(const std::optional<views::stored_view>& stored, const view_request& request,
+                          const views::positions& ends) {
+    if (!stored || stored->previous || !stored->progress.is_loaded || views::count_lag(stored->progress.read, ends) > 0)
+      return false;
+    // A task is RUNNING for a moment before it meets the same error again.
+    if (failed_heartbeat_ms_ && read_heartbeat_ms() == *failed_heartbeat_ms_) return false;
+    view_request compared = request;
+    // The worker has resolved a config provider.
+    if (request.query.text.contains("${")) compared.query = stored->definition.query;
+    MOLDAU_TRY_ASSIGN(const start_kind kind, views::choose_start(admin_, stored, compared));
+    return kind == start_kind::keep;
+  }
+
+  result<void> wait_until_current(const view_request& request, const views::positions& ends,
                                   const std::optional<view_connector>& before) {
     const std::int64_t began_ns = with_.steady_ns();
     const auto has_waited = [&](std::int64_t ms) { return with_.steady_ns() - began_ns > ms * 1'000'000; };
@@ -317,10 +388,9 @@ class view_commands {
         return {};
       }
       if (!stored && !stored.error().retriable()) return std::unexpected(stored.error());
-      if (stored && *stored && (*stored)->definition.revision == revision && (*stored)->progress.is_loaded &&
-          views::count_lag((*stored)->progress.read, planned.ends) == 0 && now->state == "RUNNING" &&
-          (planned.query.text.contains("${") || (*stored)->definition.query.text == planned.query.text)) {
-        break;
+      if (stored && now->state == "RUNNING") {
+        MOLDAU_TRY_ASSIGN(const bool is_done, is_current(*stored, request, ends));
+        if (is_done) break;
       }
       const std::string note = now->state == "STALLED"
                                    ? "the view is stalled: " + now->message
@@ -352,7 +422,9 @@ class view_commands {
     MOLDAU_TRY_ASSIGN(const auto all, connectors_.list());
     const std::string state_topic = sql::view_state_topic(name_);
     MOLDAU_TRY_ASSIGN(const auto state, views::describe_topic(admin_, state_topic));
-    if (!all.contains(name_) && !state) {
+    // Without a state topic, only the records show whether the topic is the view's.
+    const bool has_own_records = !state && statement_.deletes_topic && ends_with_own_record().value_or(false);
+    if (!all.contains(name_) && !state && !has_own_records) {
       return statement_.is_conditional
                  ? result<void>()
                  : fail(errc::invalid_request, fmt::format("there is no materialized view '{}'", name_));
@@ -366,18 +438,37 @@ class view_commands {
     if (all.contains(name_)) MOLDAU_TRY(remove_connector(all.at(name_)));
     // A view that was refused for another's topic has no state, and must not delete that topic.
     MOLDAU_TRY_ASSIGN(const auto started, views::describe_topic(admin_, state_topic));
-    if (started && statement_.deletes_topic) MOLDAU_TRY(delete_topic(name_));
+    const bool deletes_topic = statement_.deletes_topic && (started || has_own_records);
+    if (deletes_topic) MOLDAU_TRY(delete_topic(name_));
     if (started) MOLDAU_TRY(delete_topic(state_topic));
-    MOLDAU_TRY_ASSIGN(const auto kept, views::describe_topic(admin_, name_));
-    std::string rest;
-    if (started) {
-      rest = statement_.deletes_topic ? "; the tables of its sinks keep their rows"
-                                      : "; its topic stays, with the last result";
-    } else if (kept && statement_.deletes_topic) {
-      rest = fmt::format("; no state shows that the topic is the view's, so it stays: moldau topic delete {}", name_);
+    std::string remark;
+    if (deletes_topic) {
+      MOLDAU_TRY_ASSIGN(const auto sinks, connectors_.list_sinks(name_));
+      if (!sinks.empty()) {
+        remark =
+            fmt::format("; the target of the sink '{}' keeps its rows, so empty it before you create the view again",
+                        fmt::join(sinks, "' and '"));
+      }
+    } else if (started) {
+      remark = "; its topic stays, with the last result";
+    } else if (const auto topic = views::describe_topic(admin_, name_); topic && *topic) {
+      remark = "; the topic of that name stays, because it has none of the view's rows";
     }
-    with_.note(fmt::format("dropped the view '{}'{}", name_, rest));
+    with_.note(fmt::format("dropped the view '{}'{}", name_, remark));
     return {};
+  }
+
+  result<bool> ends_with_own_record() {
+    MOLDAU_TRY_ASSIGN(const auto topic, views::describe_topic(admin_, name_));
+    if (!topic) return false;
+    MOLDAU_TRY_ASSIGN(sql::offset_range range, views::list_range(admin_, {name_, partition_id(0)}));
+    MOLDAU_TRY_ASSIGN(range.begin, sql::find_tail(reads_, range, 1));
+    sql::topic_layout layout;
+    MOLDAU_TRY(sql::for_each_record(reads_, range, [&](const record_view& record) -> result<void> {
+      sql::note_view_header(record, name_, layout);
+      return {};
+    }));
+    return !layout.view_header.empty();
   }
 
   /// A last commit could create the deleted topics again, so the view's process must end first.
@@ -398,17 +489,14 @@ class view_commands {
     return fail(done.error().code, fmt::format("the topic '{}' can't be deleted: {}", topic, done.error().message));
   }
 
-  result<std::int64_t> find_lag(const views::stored_view& view) {
+  result<views::positions> list_input_ends(const views::definition& view) {
     std::vector<topic_partition> partitions;
-    for (const views::input_topic& input : view.definition.inputs) {
+    for (const views::input_topic& input : view.inputs) {
       MOLDAU_TRY_ASSIGN(const auto topic, views::describe_topic(admin_, input.name));
       if (!topic || topic->id != input.id) return fail(errc::unknown_topic_or_partition);
       std::ranges::move(views::list_partitions(*topic), std::back_inserter(partitions));
     }
-    MOLDAU_TRY_ASSIGN(
-        const views::positions ends,
-        views::list_offsets(admin_, partitions, client::offset_spec::latest(), client::isolation::read_committed));
-    return views::count_lag(view.progress.read, ends);
+    return views::list_offsets(admin_, partitions, client::offset_spec::latest(), client::isolation::read_committed);
   }
 
   result<void> run_show() {
@@ -418,10 +506,13 @@ class view_commands {
       // Unknown numbers stay null.
       auto& row = rows.emplace_back(std::vector<connect::value>{name, connector.state, {}, {}, {}, connector.message});
       const auto stored = read_stored(name);
-      if (!stored && connector.message.empty()) row[5] = stored.error().message;
+      // An error may quote a record, so the console shows it only to those who may read the view's state.
+      if (!stored && (connector.message.empty() || (with_.check_rights && is_denied(stored))))
+        row[5] = stored.error().message;
       if (connector.state == "RUNNING" && stored && !(*stored && (*stored)->progress.is_loaded)) row[1] = "LOADING";
       if (!stored || !*stored) continue;
-      if (const auto lag = find_lag(**stored)) row[2] = *lag;
+      if (const auto ends = list_input_ends((*stored)->definition))
+        row[2] = views::count_lag((*stored)->progress.read, *ends);
       row[3] = static_cast<std::int64_t>((*stored)->progress.state_bytes);
       row[4] = static_cast<std::int64_t>((*stored)->progress.skipped_records);
     }
@@ -434,8 +525,8 @@ class view_commands {
   client::admin admin_;
   sql::read_context reads_;
   const view_connectors& connectors_;
-  /// Set if `define` has returned the stored definition of the same query, because it can't plan it any more.
-  std::optional<error> planning_error_;
+  /// The last heartbeat of a replaced view that had failed.
+  std::optional<std::int64_t> failed_heartbeat_ms_;
 };
 
 }  // namespace

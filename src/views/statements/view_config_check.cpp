@@ -4,51 +4,58 @@
 
 #include "moldau/connect/config.hpp"
 #include "sql/names.hpp"
-#include "views/runner/replacement.hpp"
+#include "views/runner/copied_topics.hpp"
 
 namespace moldau::views {
 namespace {
 
-result<void> plan_configured_view(sql::read_options reading, client::admin& admin,
-                                  const std::map<std::string, std::string>& config, std::int64_t now_ms) {
-  const auto text = [&](const char* name, std::string_view fallback = "") {
-    const auto found = config.find(name);
-    return std::string(found == config.end() ? fallback : connect::detail::trim(found->second));
-  };
-  const std::string name = text("view.name");
-  const view_query query{.text = text("view.query"),
-                         .time_zone = text("view.time.zone", "UTC"),
-                         .key_type = text("view.key.type", "auto"),
-                         .value_type = text("view.value.type", "auto"),
-                         .samples_all = sql::fold_case(text("view.sample.all")) == "true"};
-  // Only the worker can resolve a config provider.
-  if (name.empty() || name.contains("${") || query.text.contains("${")) return {};
-  sql::read_context reads(reading, {});
-  MOLDAU_TRY_ASSIGN(const auto stored, read_stored_view(reads, admin, name, client::isolation::read_committed));
-  const std::int64_t revision = connect::detail::parse<std::int64_t>(text("view.revision")).value_or(0);
-  const bool is_forced = stored && revision > stored->definition.revision;
-  if (stored && !is_forced && stored->definition.query == query) return {};
-
-  bool has_doubts = false;
-  reading.on_warning = [&](std::string_view warning) { has_doubts |= warning.contains("registry"); };
-  const auto planned = define_view(std::move(reading), admin, query, now_ms, {});
-  // The worker may have another schema registry.
-  if (!planned && (has_doubts || planned.error().message.contains("registry"))) return {};
-  MOLDAU_TRY(planned);
-  MOLDAU_TRY_ASSIGN(const bool has_records, check_result_topic(admin, name, stored));
-  if (!stored || (!is_forced && has_same_plan(stored->definition, *planned))) return {};
-  if (has_records) MOLDAU_TRY(check_replacement(name, stored->definition, *planned));
-  MOLDAU_TRY(check_cycle(reads, admin, name, *planned));
-  return is_forced ? result<void>() : check_history(admin, name, *stored, *planned);
+std::string read_view_setting(const std::map<std::string, std::string>& config, const char* name,
+                              std::string_view fallback = "") {
+  const auto found = config.find(name);
+  return std::string(found == config.end() ? fallback : connect::detail::trim(found->second));
 }
 
 }  // namespace
 
-result<void> check_view_config(sql::read_options reading, client::admin& admin,
-                               const std::map<std::string, std::string>& config, std::int64_t now_ms) {
-  auto done = plan_configured_view(std::move(reading), admin, config, now_ms);
-  if (done || done.error().code != errc::invalid_request) return {};
-  return done;
+view_request read_view_request(const std::map<std::string, std::string>& config) {
+  const auto number = [&](const char* name) {
+    return connect::detail::parse<std::int64_t>(read_view_setting(config, name)).value_or(0);
+  };
+  return {.name = read_view_setting(config, "view.name"),
+          .query = {.text = read_view_setting(config, "view.query"),
+                    .time_zone = read_view_setting(config, "view.time.zone", "UTC"),
+                    .key_type = read_view_setting(config, "view.key.type", "auto"),
+                    .value_type = read_view_setting(config, "view.value.type", "auto"),
+                    .samples_all = sql::fold_case(read_view_setting(config, "view.sample.all")) == "true"},
+          .revision = number(revision_property),
+          .discarded_ms = number(discard_property)};
+}
+
+result<void> check_view_config(const sql::read_options& reading, client::admin& admin,
+                               const std::map<std::string, std::string>& config, std::int64_t now_ms,
+                               bool may_get_columns) {
+  view_request request = read_view_request(config);
+  // Only the worker can resolve a config provider.
+  if (request.name.contains("${") || request.query.text.contains("${")) return {};
+  MOLDAU_TRY(check_dead_letter_topic(admin, read_view_setting(config, "errors.deadletterqueue.topic.name")));
+  sql::read_context reads(reading, {});
+  MOLDAU_TRY_ASSIGN(auto stored, read_stored_view(reads, admin, request.name, client::isolation::read_committed));
+  if (stored) MOLDAU_TRY(adopt_copied_topics(admin, request.name, *stored));
+  MOLDAU_TRY_ASSIGN(const start_kind kind, choose_start(admin, stored, request));
+  if (kind != start_kind::build) return {};
+  MOLDAU_TRY(keep_stored_spelling(admin, stored, request.query));
+  const auto planned = define_view(reading, admin, request.query, now_ms, {});
+  if (planned) {
+    MOLDAU_TRY(check_build(reads, admin, stored, request, *planned));
+    return {};
+  }
+  // A new view waits for its inputs. An existing one would stop, perhaps for a mistyped topic.
+  const bool lacks_input = planned.error().code == errc::unknown_topic_or_partition;
+  if (lacks_input && !stored) return {};
+  // The worker may have another schema registry.
+  if (may_get_columns || planned.error().message.contains("registry"))
+    return fail(errc::not_found, planned.error().message);
+  return fail(lacks_input ? errc::invalid_request : planned.error().code, planned.error().message);
 }
 
 }  // namespace moldau::views

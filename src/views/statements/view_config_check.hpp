@@ -5,15 +5,18 @@
 #include <string>
 
 #include "sql/read_options.hpp"
-#include "views/runner/definition.hpp"
+#include "views/runner/replacement.hpp"
 
 namespace moldau::views {
 
-/// Plans the query of a view's connector configuration as the worker will, and changes nothing.
+[[nodiscard]] view_request read_view_request(const std::map<std::string, std::string>& config);
+
+/// Makes the checks that the worker will make for a view's connector configuration, and changes nothing.
+/// `may_get_columns` means that an input is about to be created or changed.
 ///
-/// Errors: `invalid_request` if the worker would stop the view. It succeeds if it can't tell, as when an input doesn't
-/// exist yet or the user may not read it.
-[[nodiscard]] result<void> check_view_config(sql::read_options reading, client::admin& admin,
-                                             const std::map<std::string, std::string>& config, std::int64_t now_ms);
+/// Errors: `invalid_request` if the worker would stop the view. Any other code means that the check wasn't possible.
+[[nodiscard]] result<void> check_view_config(const sql::read_options& reading, client::admin& admin,
+                                             const std::map<std::string, std::string>& config, std::int64_t now_ms,
+                                             bool may_get_columns);
 
 }  // namespace moldau::views

@@ -2,8 +2,11 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+
 #include "connect/plain_trace.hpp"
 #include "data/percent_encoding.hpp"
+#include "moldau/connect/config.hpp"
 #include "operations/view_class.hpp"
 
 namespace moldau::views {
@@ -63,6 +66,21 @@ result<std::optional<view_connector>> view_connectors::find(const std::string& v
 result<void> view_connectors::store(const view_connector& connector, bool is_new) const {
   MOLDAU_TRY(is_new ? call("POST", "/connectors", {{"name", connector.name}, {"config", connector.config}})
                     : call("PUT", view_connector_path(connector) + "/config", connector.config));
+  return {};
+}
+
+result<std::vector<std::string>> view_connectors::list_sinks(const std::string& topic) const {
+  MOLDAU_TRY_ASSIGN(const json all, call("GET", "/connectors?expand=info"));
+  std::vector<std::string> out;
+  for (const auto& [name, one] : all.items()) {
+    const json config = one.value("info", json::object()).value("config", json::object());
+    if (std::ranges::count(connect::detail::split(config.value("topics", "")), topic) > 0) out.push_back(name);
+  }
+  return out;
+}
+
+result<void> view_connectors::restart(const view_connector& connector) const {
+  MOLDAU_TRY(call("POST", view_connector_path(connector) + "/restart?includeTasks=true&onlyFailed=true"));
   return {};
 }
 

@@ -6,6 +6,7 @@
 #include <optional>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "moldau/core/result.hpp"
 
@@ -38,6 +39,9 @@ class view_connectors {
   [[nodiscard]] result<std::optional<view_connector>> find(const std::string& view) const;
   /// Errors: also if `is_new`, and a connector has that name.
   [[nodiscard]] result<void> store(const view_connector& connector, bool is_new) const;
+  /// The names of the connectors whose `topics` include this one.
+  [[nodiscard]] result<std::vector<std::string>> list_sinks(const std::string& topic) const;
+  [[nodiscard]] result<void> restart(const view_connector& connector) const;
   [[nodiscard]] result<void> pause(const view_connector& connector) const;
   [[nodiscard]] result<void> remove(const view_connector& connector) const;
 
