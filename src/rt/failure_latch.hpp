@@ -17,7 +17,12 @@ class failure_latch {
  public:
   /// Whether a writeback has failed. Never blocks.
   [[nodiscard]] bool has_failed() const { return has_failed_.load(std::memory_order_acquire); }
-  /// Call it before each read and write. Errors: `io_error`.
+  /// Call it before each read. Errors: `kafka_storage_error`, because `io_error` would mean an unreadable sector.
+  [[nodiscard]] result<void> check_read() const {
+    if (has_failed()) return fail(errc::kafka_storage_error, failure_->message);
+    return {};
+  }
+  /// Call it before each write. Errors: `io_error`.
   [[nodiscard]] result<void> check() const {
     if (has_failed()) return std::unexpected<error>(*failure_);
     return {};

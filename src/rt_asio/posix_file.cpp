@@ -74,7 +74,7 @@ posix_file::posix_file(unique_fd fd, std::string path, std::shared_ptr<file_call
 
 result<std::size_t> posix_file::read_at(std::uint64_t position, mutable_bytes into) {
   const file_call_tracker::call tracked(tracker_.get(), "read", path_);
-  MOLDAU_TRY(failures_.check());
+  MOLDAU_TRY(failures_.check_read());
   std::size_t done = 0;
   while (done < into.size()) {
     const auto got = retry_interrupted([&] {

@@ -19,7 +19,7 @@ result<void> simulated_file::must_be_writable() const {
 }
 
 result<void> simulated_file::begin_read(std::uint64_t position, std::uint64_t size) {
-  MOLDAU_TRY(failures_.check());
+  MOLDAU_TRY(failures_.check_read());
   return storage_.begin_read(path_, position, size, who_);
 }
 
@@ -29,7 +29,7 @@ result<std::size_t> simulated_file::read_at(std::uint64_t position, mutable_byte
 }
 
 result<std::size_t> simulated_file::read_for_sending(std::uint64_t position, mutable_bytes into) {
-  MOLDAU_TRY(failures_.check());
+  MOLDAU_TRY(failures_.check_read());
   MOLDAU_TRY(storage_.begin(disk_op::read, path_, who_));
   return node_->current.read(position, into);
 }
