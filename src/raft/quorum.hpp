@@ -111,6 +111,8 @@ class quorum {
 
   /// Everything on disk has been read. `wall_ms` stamps the control batch. Errors: `malformed`.
   [[nodiscard]] result<quorum_effects> start(stored_replica stored, std::int64_t now_ms, std::int64_t wall_ms);
+  /// No role's timeout ends before that time. It replaces the time of an earlier call.
+  void hold_timeouts_until(std::int64_t at_ms) { held_until_ms_ = at_ms; }
   /// Timeouts and repetitions.
   [[nodiscard]] quorum_effects tick(std::int64_t now_ms, std::int64_t wall_ms);
   [[nodiscard]] std::int64_t next_tick_ms() const;
@@ -307,6 +309,7 @@ class quorum {
 
   /// The end of the election timeout, or of a follower's patience with its leader, or of a leader's with its voters.
   std::int64_t deadline_ms_ = 0;
+  std::int64_t held_until_ms_ = 0;
   std::map<broker_id, peer_state> peers_;
   std::set<broker_id> granted_;
   std::set<broker_id> refused_;

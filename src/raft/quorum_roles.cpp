@@ -340,7 +340,7 @@ quorum_effects quorum::tick(std::int64_t now_ms, std::int64_t wall_ms) {
   quorum_effects out;
   const quorum_role before = role_;
   if (is_leader() && !may_lead()) become_resigned(now_ms);
-  if (has_timeouts() && now_ms >= deadline_ms_) {
+  if (has_timeouts() && now_ms >= std::max(deadline_ms_, held_until_ms_)) {
     switch (role_) {
       case quorum_role::unattached:
       case quorum_role::follower:
@@ -376,7 +376,7 @@ std::int64_t quorum::next_tick_ms() const {
   if (!has_timeouts()) return std::numeric_limits<std::int64_t>::max();
   // Its own removal is committed.
   if (is_leader() && !may_lead()) return 0;
-  std::int64_t next = deadline_ms_;
+  std::int64_t next = std::max(deadline_ms_, held_until_ms_);
   if (role_ == quorum_role::follower || role_ == quorum_role::unattached) return next;
   for (const voter& v : voters()) {
     if (v.key.id == options_.self.id) continue;

@@ -297,7 +297,16 @@ rt::task<void> metadata_log::carry_loop() {
 }
 
 rt::task<result<void>> metadata_log::carry(raft::quorum_effects effects) {
-  if (effects.quorum_state) MOLDAU_CO_TRY(co_await files_.write_quorum_state(*std::move(effects.quorum_state)));
+  if (effects.quorum_state) {
+    // Each step of an election waits for such a write, here and on the other voters. On overloaded disks they take
+    // longer than the timeouts, and no election would end.
+    constexpr std::int64_t hold_ms_max = 15'000;
+    const std::int64_t begun_ms = now_ms();
+    quorum_.hold_timeouts_until(begun_ms + hold_ms_max);
+    MOLDAU_CO_TRY(co_await files_.write_quorum_state(*std::move(effects.quorum_state)));
+    quorum_.hold_timeouts_until(now_ms() + std::min(3 * (now_ms() - begun_ms), hold_ms_max));
+    arm_timer();
+  }
   if (effects.began_refilling) MOLDAU_CO_TRY(co_await files_.write_marker(metadata_marker::refilling));
   if (!is_formatted_ && effects.became_leader) MOLDAU_CO_TRY(co_await found_cluster());
   if (!is_formatted_ && effects.high_watermark > offset(0)) MOLDAU_CO_TRY(co_await confirm_cluster_id());

@@ -542,6 +542,18 @@ TEST(SlowDisk, MetadataIsCommittedOnlyOnceAFollowerHasSyncedIt) {
   EXPECT_EQ(all.quorum(leader).epoch(), all.first_epoch);
 }
 
+TEST(SlowDisk, AnElectionEndsAlthoughSavingAVoteOutlastsItsTimeout) {
+  for (std::uint64_t seed = 1; seed <= seed_count(3); ++seed) {
+    SCOPED_TRACE(seed);
+    quorum_cluster all(quorum_cluster::three_voters, seed);
+    ASSERT_TRUE(all.start());
+    all.world.run_for(3s);
+    for (const int id : {1, 2, 3}) all.at(id).machine->disk().faults().sync_latency = {1000ms, 1500ms};
+    all.at(all.leader()).machine->crash();
+    EXPECT_TRUE(all.await([&] { return all.leader() != 0; }, 40s));
+  }
+}
+
 TEST(SlowDisk, ADeadLeaderIsStillReplaced) {
   busy_cluster all(1, {2500ms, 3500ms});
   all.world.run_for(2s);
