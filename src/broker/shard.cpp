@@ -384,6 +384,8 @@ rt::task<void> shard::drain(rt::time_point deadline) {
     for_all_connections([](connection& one) { one.close(); });
   });
   co_await running_.drained();
+  // The cores close one after the other, and the later ones' followers would keep the disk busy meanwhile.
+  fetcher_->halt();
 }
 
 rt::task<void> shard::close() {

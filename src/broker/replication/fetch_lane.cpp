@@ -131,11 +131,15 @@ const fetch_lane::fetch_settings& fetch_lane::settings() {
   return *settings_;
 }
 
-rt::task<void> fetch_lane::stop() {
+void fetch_lane::halt() {
   stopping_ = true;
   hurry_.reset();
   if (connection_ != nullptr) connection_->close();
   wake_.notify_all();
+}
+
+rt::task<void> fetch_lane::stop() {
+  halt();
   co_await running_.drained();
 }
 

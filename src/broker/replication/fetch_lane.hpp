@@ -51,6 +51,8 @@ class fetch_lane {
   /// its registration.
   void try_again();
   /// Ends the connection; returns when nothing of this lane runs any more.
+  /// Fetches nothing more, but doesn't wait for the disk.
+  void halt();
   rt::task<void> stop();
 
  private:

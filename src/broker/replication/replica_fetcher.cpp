@@ -51,8 +51,13 @@ void replica_fetcher::try_again() {
   for (const auto& [key, lane] : lanes_) lane->try_again();
 }
 
-rt::task<void> replica_fetcher::stop() {
+void replica_fetcher::halt() {
   stopping_ = true;
+  for (const auto& [key, lane] : lanes_) lane->halt();
+}
+
+rt::task<void> replica_fetcher::stop() {
+  halt();
   for (const auto& [key, lane] : lanes_) co_await lane->stop();
   for (const auto& [leader, reporter] : reporters_) co_await reporter->stop();
 }

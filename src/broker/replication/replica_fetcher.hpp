@@ -27,6 +27,8 @@ class replica_fetcher {
   rt::task<void> close(std::unique_ptr<replica::partition> partition);
   /// The metadata has changed.
   void try_again();
+  /// Fetches nothing more, but doesn't wait for the disk.
+  void halt();
   rt::task<void> stop();
 
  private:
