@@ -30,10 +30,10 @@ constexpr auto gathering_time_max = std::chrono::milliseconds(50);
 /// Smaller writes, such as commits of offsets, never wait for a round to grow.
 constexpr std::uint64_t growing_bytes_min = 8U << 10U;
 
-/// The disk's work that unsynced bytes may amount to. Acknowledgements on other topics wait behind it, unless they need
-/// no sync.
-constexpr auto synced_acks_backlog_time = std::chrono::seconds(1);
-constexpr auto unsynced_acks_backlog_time = std::chrono::seconds(2);
+/// The disk's work that unsynced bytes may amount to. Acknowledgements on other topics wait behind it. If they need no
+/// sync, they may still wait for two turns of a follower.
+constexpr auto synced_acks_backlog_time = std::chrono::milliseconds(1000);
+constexpr auto unsynced_acks_backlog_time = std::chrono::milliseconds(1500);
 
 bool should_round_grow(const disk_scheduler* disk, std::size_t logs, std::uint64_t bytes) {
   return disk != nullptr && disk->is_saturated() && bytes < logs * grown_bytes_per_log;

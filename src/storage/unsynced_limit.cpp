@@ -71,6 +71,11 @@ bool unsynced_limit::must_wait(std::uint64_t log_bytes) const {
   return counted_part(log_bytes) > 0 && !is_lifted_ && (!waiters_.empty() || is_reached());
 }
 
+bool unsynced_limit::is_overload_lasting() const {
+  return is_overloaded_ && last_reached_ - first_reached_ >= 2 * backlog_time_ &&
+         world_.now() - last_reached_ < 4 * backlog_time_;
+}
+
 bool unsynced_limit::needs_measurement() const {
   return !is_overloaded_ && counted_bytes_ >= floor_bytes_ / 4 && counted_bytes_ >= limit_bytes() / 4;
 }
@@ -100,7 +105,10 @@ void unsynced_limit::update_log(std::uint64_t bytes_before, std::uint64_t bytes_
     load_->counted_bytes.fetch_add(change, std::memory_order_relaxed);
   }
   if (bytes_now <= bytes_before || !is_reached()) return;
+  // Bursts with pauses between them don't add up to a lasting overload.
+  const bool is_new = !is_overload_lasting() && waiters_.empty() && world_.now() - last_reached_ >= backlog_time_ / 2;
   last_reached_ = world_.now();
+  if (is_new) first_reached_ = last_reached_;
   set_overloaded(true);
 }
 

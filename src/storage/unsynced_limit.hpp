@@ -48,6 +48,8 @@ class unsynced_limit {
   [[nodiscard]] std::uint64_t limit_bytes() const;
   /// Whether a write has to call `await_turn`, if its log would then have that many unsynced bytes.
   [[nodiscard]] bool must_wait(std::uint64_t log_bytes) const;
+  /// Whether writers have been reaching the limit for longer than a burst does, which raises it.
+  [[nodiscard]] bool is_overload_lasting() const;
   /// Whether a burst is approaching the limit. The running sync should then end soon, since that may raise it.
   [[nodiscard]] bool needs_measurement() const;
   /// Append without suspending after it, or the next writer takes the same room. `gives_up` is asked twice a second,
@@ -88,6 +90,7 @@ class unsynced_limit {
   std::list<waiter*> waiters_;
   bool is_lifted_ = false;
   bool is_overloaded_ = false;
+  rt::time_point first_reached_{};
   rt::time_point last_reached_{};
   directory_load unshared_load_;
   directory_load* load_ = &unshared_load_;

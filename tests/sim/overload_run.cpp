@@ -31,10 +31,12 @@ constexpr std::uint64_t overload_factor = 3;
 constexpr auto short_overload_time = 12s;
 /// Longer than `replica.lag.time.max.ms`.
 constexpr auto long_overload_time = 45s;
-/// The time that a disk would need for its unsynced bytes. With `log.flush.ack=false` the limit is twice as high.
+/// The time that a disk would need for its unsynced bytes. With `log.flush.ack=false` the limit is higher.
 constexpr auto synced_backlog_max = 2500ms;
-constexpr auto unsynced_backlog_max = 3500ms;
+constexpr auto unsynced_backlog_max = 3000ms;
 constexpr auto quiet_wait_max = 4s;
+/// Kubernetes kills a process after this time.
+constexpr auto stop_time_max = 30s;
 constexpr double disk_use_min = 0.85;
 
 class overload_run {
@@ -44,6 +46,7 @@ class overload_run {
         are_acks_synced_(world.seed() % 4 != 3),
         acks_(std::array<std::int16_t, 3>{-1, 1, 0}.at(are_acks_synced_ ? world.seed() % 4 : world.seed() / 4 % 3)),
         overload_time_(world.seed() % 5 == 1 ? long_overload_time : short_overload_time),
+        stops_node_(world.seed() % 5 == 2),
         bandwidth_(world.random().between(4'000'000, 5'000'000)),
         brokers_(world, overload_nodes, draw_properties(), found_),
         operator_(world, brokers_, found_) {}
@@ -57,8 +60,9 @@ class overload_run {
     brokers_.start();
     make_topics();
     if (found_.passed()) overload();
-    if (found_.passed()) recover();
-    if (found_.passed()) check_records();
+    if (found_.passed() && stops_node_) stop_node();
+    if (found_.passed() && !stops_node_) recover();
+    if (found_.passed() && !stops_node_) check_records();
     return {.found = found_, .acknowledged = quiet_records_, .trace_hash = world_.trace_hash()};
   }
 
@@ -87,6 +91,13 @@ class overload_run {
     };
     for (std::size_t node = 0; node < overload_nodes; ++node) create(flooded_topic(node), node);
     create("quiet", 0);
+    // A stop syncs each log's files.
+    for (std::size_t i = 0; stops_node_ && i < 20; ++i) {
+      const std::string topic = fmt::format("idle-{}", i);
+      create(topic, i % overload_nodes);
+      brokers_.live(100ms);
+      static_cast<void>(operator_.perform(operator_.write(topic, "key", "value", 30'000)));
+    }
     brokers_.live(1s);
   }
 
@@ -119,7 +130,7 @@ class overload_run {
         const auto got = co_await link.receive<wire::protocol::produce_response>(version);
         const errc code = got ? got->message.responses.at(0).partition_responses.at(0).error_code : got.error().code;
         if (code != errc::none) done = fail(code);
-        if (done) check_acknowledged(leader, got->message.responses.at(0).partition_responses.at(0));
+        if (done && !is_stopping_) check_acknowledged(leader, got->message.responses.at(0).partition_responses.at(0));
         continue;
       }
       const rt::time_point next = own.now() + interval;
@@ -128,7 +139,8 @@ class overload_run {
       sent_bytes_ += batch.size();
       co_await own.sleep_until(next);
     }
-    if (!done) found_.fail(fmt::format("a write to {} has failed: {}", topic, name(done.error().code)));
+    if (!done && !is_stopping_)
+      found_.fail(fmt::format("a write to {} has failed: {}", topic, name(done.error().code)));
     ++ended_writers_;
   }
 
@@ -145,6 +157,7 @@ class overload_run {
       const rt::duration begun = world_.now();
       const errc code = co_await operator_.write("quiet", "key", "value", 30'000);
       const auto waited = std::chrono::duration_cast<std::chrono::milliseconds>(world_.now() - begun);
+      if (is_stopping_) break;
       if (code != errc::none || waited > quiet_wait_max) {
         found_.fail(fmt::format("the quiet topic has got {} after {} ms", name(code), waited.count()));
       }
@@ -206,6 +219,14 @@ class overload_run {
     if (count_reporting_nodes() != overload_nodes) found_.fail("not every node reports its overloaded disk");
   }
 
+  void stop_node() {
+    is_stopping_ = true;
+    broker_process& node = brokers_.at(world_.random().below(overload_nodes));
+    node.stop();
+    await("an overloaded node doesn't stop", stop_time_max, [&] { return !node.host().running(); });
+    await("the other nodes elect no controller", 20s, [&] { return brokers_.active_controller() != nullptr; });
+  }
+
   void recover() {
     for (std::size_t node = 0; node < overload_nodes; ++node) disk(node).faults().bytes_per_second = 100 * bandwidth_;
     brokers_.live(500ms);
@@ -233,12 +254,15 @@ class overload_run {
   const bool are_acks_synced_;
   const std::int16_t acks_;
   const std::chrono::seconds overload_time_;
+  /// Whether the run ends with a clean stop under the overload, instead of with a recovery.
+  const bool stops_node_;
   /// Bytes a second.
   const std::uint64_t bandwidth_;
   verdict found_;
   broker_group brokers_;
   cluster_operator operator_;
   bool is_flooding_ = true;
+  bool is_stopping_ = false;
   std::size_t ended_writers_ = 0;
   std::array<std::int64_t, overload_nodes> sent_records_{};
   std::uint64_t sent_bytes_ = 0;

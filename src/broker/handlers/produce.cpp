@@ -121,6 +121,11 @@ rt::task<void> await_followers(shard& there, const pooled_vector<entry*>& entrie
     return partition != nullptr && partition->leads() &&
            partition->followers().has_follower_falling_behind(partition->log().log_end(), there.world().now());
   };
+  const auto must_pause = [&](const entry* e) {
+    return has_lagging_follower(e) && there.find_partition(e->id)->log().limit().is_overload_lasting();
+  };
+  if (std::ranges::none_of(entries, must_pause)) co_return;
+  // The pause itself ends the overload.
   while (std::ranges::any_of(entries, has_lagging_follower)) co_await there.world().sleep_for(check_interval);
 }
 
@@ -544,12 +549,16 @@ rt::task<void> produce_call::append_on(unsigned core, pooled_vector<entry*> entr
         info = std::unexpected(std::move(end).error());
       }
       if (!info) return e->fail(std::move(info).error());
+      // A large request may spread its bytes over many quiet logs.
+      const bool adds_to_overload =
+          needs_turns && partition->log().limit().is_overload_lasting() &&
+          (!partition->log().is_quiet() || what_.frame_bytes > storage::unsynced_limit::free_bytes_per_log);
       e->appended_end = info->last_offset + 1;
       e->answer->base_offset = info->first_offset;
       e->answer->log_append_time_ms = info->log_append_time_ms;
       e->answer->log_start_offset = partition->log_start();
       waiting.push_back({e, replica::partition::use(*partition), info->last_offset + 1, partition->epoch(),
-                         *std::move(space), needs_turns && !partition->log().is_quiet()});
+                         *std::move(space), adds_to_overload});
     };
     if (needs_turns) {
       co_await await_followers(there, entries);

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <deque>
 #include <string>
+#include <utility>
 
 #include "storage/tests/journal_rig.hpp"
 
@@ -58,6 +59,20 @@ TEST_F(UnsyncedLimit, DoesNotDelayABurstOnAFastDiskAtTheStartOrAfterAPause) {
     EXPECT_EQ(waited_, 0s) << burst;
     simulator.run_for(1min);
   }
+}
+
+TEST_F(UnsyncedLimit, TellsALastingOverloadFromABurst) {
+  set_bandwidth(10 * megabyte);
+  for (const rt::duration pause : {3s, 3s, 60s, 60s}) {
+    simulator.run(host, flood(0, 8 * megabyte, 500 * megabyte));
+    EXPECT_GT(std::exchange(waited_, {}), 0s);
+    EXPECT_FALSE(at(0).limit().is_overload_lasting());
+    simulator.run_for(pause);
+  }
+  simulator.run(host, flood(0, 60 * megabyte, 500 * megabyte));
+  EXPECT_TRUE(at(0).limit().is_overload_lasting());
+  simulator.run_for(10s);
+  EXPECT_FALSE(at(0).limit().is_overload_lasting());
 }
 
 TEST_F(UnsyncedLimit, FallsWhileTheSyncOfASlowedDiskIsStillRunning) {
