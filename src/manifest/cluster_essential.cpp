@@ -1,6 +1,7 @@
 #include "manifest/cluster.hpp"
 
 #include <algorithm>
+#include <map>
 #include <ranges>
 #include <utility>
 
@@ -53,6 +54,47 @@ std::string find_reason_to_keep(const endpoints& at, const client::client_option
          (why.message.empty() ? std::string(moldau::name(why.code)) : why.message);
 }
 
+/// Whether the files keep the view's connector, or this run prunes it.
+bool is_managed_view(const std::string& view, const resources& files, const selection& prune,
+                     const resources& cluster) {
+  const auto runs_view = [&](const auto& one) {
+    return one.second.config.contains("view.name") && one.second.config.at("view.name") == view;
+  };
+  return std::ranges::any_of(files.connectors, runs_view) ||
+         std::ranges::any_of(cluster.connectors, [&](const auto& one) {
+           return runs_view(one) && prune.includes(kind::connector, one.first);
+         });
+}
+
+/// A view that was created in SQL is in no file, so only its state topic tells of it.
+void keep_view_topics(const endpoints& at, const resources& files, const selection& prune, resources& cluster) {
+  constexpr std::string_view prefix = "_moldau-view-";
+  constexpr std::string_view suffix = "-state";
+  std::map<std::string, std::string> views_by_state_topic;
+  std::vector<std::string> state_topics;
+  for (const auto& [name, one] : cluster.topics) {
+    if (files.topics.contains(name) || !prune.includes(kind::topic, name)) continue;
+    const bool is_state =
+        name.size() > prefix.size() + suffix.size() && name.starts_with(prefix) && name.ends_with(suffix);
+    const std::string view = is_state ? name.substr(prefix.size(), name.size() - prefix.size() - suffix.size()) : name;
+    if (is_managed_view(view, files, prune, cluster)) continue;
+    if (is_state) {
+      cluster.essential[{kind::topic, name}] = "it has the state of the materialized view " + view;
+    } else {
+      views_by_state_topic[state_topics.emplace_back(std::string(prefix).append(view).append(suffix))] = view;
+    }
+  }
+  if (state_topics.empty()) return;
+  const auto described = at.time.wait(at.admin.describe_topics(std::move(state_topics)));
+  for (const auto& [state_topic, view] : views_by_state_topic) {
+    if (!described) {
+      cluster.essential[{kind::topic, view}] = "it may be a materialized view's: " + described.error().message;
+    } else if (described->contains(state_topic) && described->at(state_topic)) {
+      cluster.essential[{kind::topic, view}] = "it has the result of a materialized view";
+    }
+  }
+}
+
 /// Sees only the groups that the caller may describe.
 result<void> find_reading_groups(const endpoints& at, resources& cluster) {
   MOLDAU_TRY_ASSIGN(const auto listed, at.time.wait(at.admin.list_groups()));
@@ -91,6 +133,7 @@ std::string read_super_users(const endpoints& at) {
 
 void find_essential(const endpoints& at, const client::client_options& reader, const std::string& login,
                     const resources& files, const selection& prune, resources& cluster) {
+  keep_view_topics(at, files, prune, cluster);
   bool may_delete_topics = false;
   for (const auto& [name, one] : cluster.topics) {
     if (files.topics.contains(name) || !prune.includes(kind::topic, name)) continue;

@@ -5,13 +5,18 @@ import os
 import re
 import sqlite3
 import subprocess
+import tempfile
 import time
 from contextlib import closing
 from decimal import Decimal
+from pathlib import Path
 
 from view_cases import ViewTest, row, state_topic
 
+from testbed.cluster import ClusterTest
+from testbed.ports import free_port
 from testbed.waiting import poll, wait_until
+from testbed.worker import Worker
 
 DISCARD = "WITH ('view.discard.history' = 'true')"
 
@@ -112,14 +117,90 @@ class Lifecycle(ViewTest):
         self.replace("notes", "SELECT k, sum(note::INT) AS n FROM noted GROUP BY ALL", DISCARD)
         self.assertEqual(self.current("notes"), [("a", 1)])
 
+    def test_the_earlier_query_goes_back_although_the_consent_stays(self):
+        self.send("tried", [row(n=1, note="x"), row(n=2, note="x")])
+        query, failing = "SELECT sum(n) AS n FROM tried", "SELECT sum(note::INT) AS n FROM tried"
+        self.create("trial", query)
+        self.expire("tried", 1)
+        consent = {"view.discard.history": re.search(r"history=(\d+)", self.apply("trial", failing).stderr)[1]}
+        self.assertEqual(self.apply("trial", failing, **consent).returncode, 0)
+        self.wait_for_state("trial", "FAILED")
+        self.assertEqual(self.apply("trial", query, **consent).returncode, 0)
+        self.wait_for_state("trial", "RUNNING")
+        self.send("tried", [row(n=4)])
+        self.expect("trial", [(7,)])
+        self.pause("trial")
+        self.send("tried", [row(n=8)])
+        self.resume("trial")
+        self.expect("trial", [(15,)])
+
+    def test_another_query_needs_consent_once_a_lookup_table_has_changed(self):
+        self.send("prices", [row(1, id=1, p=10)])
+        self.send("sales", [row(id=1)])
+        query = "SELECT id, sum(p) AS n{} FROM sales JOIN lookup('prices') USING (id) GROUP BY ALL"
+        self.create("sold", query.format(""))
+        self.replace("sold", query.format(", max(p) AS m"))
+        self.send("prices", [row(1, id=1, p=20)])
+        self.assertIn("today's rows of lookup()", self.refuse("sold", query.format(", count(*) AS c")))
+        self.assertEqual(self.current("sold"), [(1, 10, 10)])
+        self.replace("sold", query.format(", count(*) AS c"), DISCARD)
+        self.assertEqual(self.current("sold"), [(1, 20, 1)])
+
+    def test_old_timestamps_do_not_excuse_the_loss_of_rows_in_a_window(self):
+        now = int(time.time() * 1000)
+        old = {"timestamp": now - 7_200_000}
+        due = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(time.time() + 86400))
+        for name, column, records in [("field", "due", [row(due=due) | old] * 2),
+                                      ("shifted", "_timestamp + INTERVAL 1 DAY", [row(n=1) | old] * 2),
+                                      ("unordered", "_timestamp", [row(n=1), row(n=1) | old, row(n=1)])]:
+            with self.subTest(name):
+                self.send(f"{name}_in", records)
+                query = f"SELECT count(*) * {{}} AS n FROM {name}_in WHERE {column} > now() - INTERVAL 1 HOUR"
+                self.create(name, query.format(1))
+                self.expire(f"{name}_in", 1)
+                self.assertIn("would lose its history", self.refuse(name, query.format(2)))
+                self.assertEqual(self.current(name), [(2,)])
+
+    def test_views_wait_for_a_new_column_of_their_input_view(self):
+        self.send("base", [row(k="a", n=1), row(k="a", n=3), row(k="b", n=4)])
+        query = "SELECT k, sum(n) AS n{} FROM base GROUP BY ALL"
+        self.create("lower1", query.format(""))
+        self.create("upper1", "SELECT sum(n) AS n FROM lower1")
+        self.addCleanup(self.worker.ask, "DELETE", "/connectors/upper2")
+        readers = [manifest(name, "MaterializedView", {"view.name": name, "view.query": text}) for name, text in
+                   [("upper1", "SELECT sum(m) AS n FROM lower1"), ("upper2", "SELECT min(m) AS n FROM lower1")]]
+        # The pause makes the readers start first.
+        self.pause("lower1")
+        done = self.apply("lower1", query.format(", max(n) AS m"), readers)
+        self.assertEqual(done.returncode, 0, done.stderr)
+        wait_until("the view says why it waits", lambda: '"m"' in self.task("upper2").get("trace", ""))
+        self.resume("lower1")
+        self.expect("upper1", [(7,)])
+        self.expect("upper2", [(3,)])
+        readers = [one.replace("(m)", "(top) + 1") for one in readers]
+        self.assertEqual(self.apply("lower1", query.format(", max(n) AS top"), readers).returncode, 0)
+        wait_until("both read the renamed column",
+                   lambda: (self.current("upper1"), self.current("upper2")) == ([(8,)], [(4,)]),
+                   details=lambda: (self.task("upper1"), self.task("upper2")))
+
+    def test_pruning_keeps_the_topics_of_a_view_that_no_file_has(self):
+        self.send("feed", [row(n=1)])
+        self.send("pruned_other", [])
+        self.create("pruned_view", "SELECT sum(n) AS n FROM feed")
+        file = self.folder / "feed.yaml"
+        file.write_text(json.dumps({"apiVersion": "kafka.strimzi.io/v1beta2", "kind": "KafkaTopic",
+                                    "metadata": {"name": "feed"}, "spec": {"partitions": 1}}))
+        self.tool("apply", file, "--prune", "topic:pruned*", "--prune", "topic:_moldau-view-pruned*")
+        wait_until("the other topic is gone", lambda: "pruned_other" not in self.topics())
+        self.assertLessEqual({"pruned_view", state_topic("pruned_view")}, self.topics())
+        self.send("feed", [row(n=2)])
+        self.expect("pruned_view", [(3,)])
+
     def test_a_rebuild_that_loses_nothing_needs_no_consent(self):
         old = {"timestamp": int((time.time() - 7200) * 1000)}
-        self.send("seen", [row(n=1) | old])
-        query = "SELECT sum(n) * {} AS n FROM seen WHERE _timestamp > now() - INTERVAL 1 HOUR"
+        self.send("seen", [row(n=1) | old, row(n=2) | old, row(n=2) | old, row(n=4), row(n=8)])
+        query = "SELECT sum(n) * {} AS n FROM seen WHERE n > 0 AND _timestamp > now() - INTERVAL 1 HOUR"
         self.create("lately", query.format(1))
-        self.expire("seen")
-        self.send("seen", [row(n=2) | old, row(n=2) | old, row(n=4), row(n=8)])
-        self.expect("lately", [(12,)])
         self.expire("seen", 2)
         self.replace("lately", query.format(2))
         self.expire("seen", 3)
@@ -286,3 +367,23 @@ class Lifecycle(ViewTest):
         self.delete_topics([state_topic("losing")])
         self.sql("DROP MATERIALIZED VIEW losing DELETE TOPIC")
         wait_until("the topic is gone", lambda: "losing" not in self.topics())
+
+
+class Replicas(ClusterTest):
+    def test_a_view_has_the_replicas_of_its_input_unless_the_default_is_higher(self):
+        nodes = self.nodes(properties={"default.replication.factor": "2"})
+        self.start_all(nodes)
+        node = nodes[0]
+        folder = Path(self.enterContext(tempfile.TemporaryDirectory(prefix="moldau-test-")))
+        worker = Worker("moldau", folder / "worker", node.bootstrap, free_port(), "", {"moldau.views.dir": folder})
+        self.addCleanup(worker.kill)
+        worker.start()
+        for of_input, wanted in [(3, 3), (1, 2)]:
+            topic, view = f"input{of_input}", f"view{of_input}"
+            self.tool(node, "topic", "create", topic, "-r", of_input)
+            self.tool(node, "produce", topic, stdin='{"n": 1}\n')
+            self.tool(node, "sql", "--worker", f"http://{worker.name}",
+                      f"CREATE MATERIALIZED VIEW {view} AS SELECT sum(n) AS n FROM {topic}")
+            for name in (view, state_topic(view)):
+                described, = self.tool(node, "--output", "json", "topic", "describe", name).json
+                self.assertEqual(len(described["partitions"][0]["replicas"]), wanted, name)

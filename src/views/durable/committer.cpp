@@ -10,6 +10,7 @@
 #include "sql/view_table.hpp"
 #include "views/durable/aborted_results.hpp"
 #include "views/durable/foreign_results.hpp"
+#include "views/runner/input_windows.hpp"
 
 namespace moldau::views {
 namespace {
@@ -160,13 +161,16 @@ void committer::complete_progress(progress& reached) const {
   reached.result_end = result_end_;
   reached.result_checked = result_checked_;
   reached.foreign_end = foreign_end_;
-  const std::int64_t window_ms = std::ranges::max(in_.view.inputs, {}, &input_topic::window_ms).window_ms;
-  if (window_ms == 0) return;
+  const std::int64_t period_ms = find_expiry_period_ms(in_.view);
+  if (period_ms == 0) return;
+  reached.expired = committed_.expired;
+  reached.expiring = committed_.expiring;
+  reached.expiring_ms = std::max(reached.expiring_ms, committed_.expiring_ms);
   const std::int64_t now_ms = in_.options.loop.wall_ms();
-  const bool has_expired = now_ms - committed_.expiring_ms > window_ms;
-  reached.expired = has_expired ? committed_.expiring : committed_.expired;
-  reached.expiring = has_expired ? reached.read : committed_.expiring;
-  reached.expiring_ms = has_expired ? now_ms : committed_.expiring_ms;
+  if (now_ms - reached.expiring_ms <= period_ms) return;
+  for (const auto& [partition, end] : std::exchange(reached.expiring, reached.read))
+    reached.expired[partition] = std::max(end, position_in(committed_.expired, partition));
+  reached.expiring_ms = now_ms;
 }
 
 result<void> committer::overwrite_aborted_results() {

@@ -1,6 +1,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <utility>
 
 #include "records/view_header.hpp"
 #include "sql/partition_reader.hpp"
@@ -90,14 +91,15 @@ class view_start {
     MOLDAU_TRY_ASSIGN(const auto existing, describe_topic(admin_, state_topic_));
     if (!existing) {
       // A view that is refused leaves no topic behind.
-      MOLDAU_TRY(define(nullptr));
+      MOLDAU_TRY(define_or_wait(nullptr));
       MOLDAU_TRY(check_build(reads_, admin_, std::nullopt, request_, *defined_));
     }
     MOLDAU_TRY_ASSIGN(const auto state_topic, ensure_topic({.name = state_topic_,
                                                             .partitions = 3,
                                                             .configs = {{"cleanup.policy", "compact"},
                                                                         {"segment.bytes", "67108864"},
-                                                                        {"max.message.bytes", "33554432"}}}));
+                                                                        {"max.message.bytes", "33554432"}}},
+                                                           defined_ ? &*defined_ : nullptr));
     if (options_.was_owner) MOLDAU_TRY(check_still_owner());
     MOLDAU_TRY_ASSIGN(client::producer producer, fence_former_owner());
     MOLDAU_TRY_ASSIGN(auto stored,
@@ -109,7 +111,7 @@ class view_start {
     MOLDAU_TRY_ASSIGN(const bool has_new_definition, choose_definition(stored));
     const auto& [view, start, previous] = *stored;
     MOLDAU_TRY(check_topic_names(view));
-    if (!options_.dead_letter_topic.empty()) MOLDAU_TRY(ensure_topic({.name = options_.dead_letter_topic}));
+    if (!options_.dead_letter_topic.empty()) MOLDAU_TRY(ensure_topic({.name = options_.dead_letter_topic}, &view));
 
     local_store store({.folder = options_.state_folder,
                        .memory_bytes = options_.cache_bytes,
@@ -143,6 +145,8 @@ class view_start {
     if (kind == start_kind::go_back) {
       stored_view earlier = *stored->previous;
       earlier.definition.revision = stored->definition.revision;
+      // The abandoned rebuild has used up this consent, so the next start must not take it for a new one.
+      if (earlier.definition.created_ms == request_.discarded_ms) ++earlier.definition.created_ms;
       earlier.progress.last_generation = stored->progress.last_generation;
       earlier.progress.owner = options_.owner;
       stored = std::move(earlier);
@@ -204,6 +208,23 @@ class view_start {
     // The first run then uses exactly what later runs read.
     MOLDAU_TRY_ASSIGN(defined_, read_definition(write_definition(made), options_.registry));
     return check_topic_names(*defined_);
+  }
+
+  /// One deployment may change an input view and this view, in any order. So a query that doesn't fit that view's
+  /// columns is tried again, like one whose input doesn't exist yet.
+  result<void> define_or_wait(const definition* earlier) {
+    auto done = define(earlier);
+    if (done || defined_ || done.error().code != errc::invalid_request) return done;
+    MOLDAU_TRY_ASSIGN(const auto topics, admin_.list_topics().get());
+    for (const auto& topic : topics) {
+      if (topic.name == options_.name || !mentions_name(request_.query.text, topic.name)) continue;
+      const auto state = describe_topic(admin_, sql::view_state_topic(topic.name));
+      if (!state || !*state) continue;
+      return fail(errc::unknown_topic_or_partition,
+                  fmt::format("the view waits for a change of the view '{}', because its query fails: {}", topic.name,
+                              done.error().message));
+    }
+    return done;
   }
 
   /// Prepares a rebuild with types that fit all records, if that loses nothing. Otherwise it fails with the remedy.
@@ -268,9 +289,9 @@ class view_start {
 
   result<stored_view> create(const std::optional<stored_view>& before, bool is_widened) {
     // A sample could miss the very record for which the same query is built again.
-    MOLDAU_TRY(define(before && before->definition.query == request_.query ? &before->definition : nullptr));
+    MOLDAU_TRY(define_or_wait(before && before->definition.query == request_.query ? &before->definition : nullptr));
     MOLDAU_TRY_ASSIGN(const bool has_records, check_build(reads_, admin_, before, request_, *defined_));
-    MOLDAU_TRY_ASSIGN(const auto topic, ensure_topic(describe_result_topic(defined_->plan), !has_records));
+    MOLDAU_TRY_ASSIGN(const auto topic, ensure_topic(describe_result_topic(defined_->plan), &*defined_, !has_records));
     if (topic.partitions.size() > 1)
       options_.warn(fmt::format("the view writes only the first partition of '{}'", options_.name));
     stored_view out{*defined_, initial_progress(*defined_)};
@@ -342,11 +363,33 @@ class view_start {
             .configs = {{"cleanup.policy", of.key == key_kind::none ? "delete" : "compact"}}};
   }
 
+  /// A new topic gets as many replicas as the best-replicated input, unless the brokers' default is higher.
+  result<std::int16_t> choose_replicas(const client::new_topic& wanted, const definition& view) {
+    std::size_t replicas = 1;
+    for (const input_topic& input : view.inputs) {
+      MOLDAU_TRY_ASSIGN(const auto topic, describe_topic(admin_, input.name));
+      if (!topic || topic->partitions.empty()) continue;
+      // A partition has more replicas while it is moved.
+      const auto count = [](const client::described_partition& one) { return one.replicas.size(); };
+      replicas = std::max(replicas, count(*std::ranges::min_element(topic->partitions, {}, count)));
+    }
+    if (replicas == 1) return wanted.replication_factor;
+    MOLDAU_TRY_ASSIGN(const auto outcomes, admin_.create_topics({wanted}, /*validate_only=*/true).get());
+    const auto& by_default = outcomes.at(wanted.name);
+    if (by_default && std::cmp_greater_equal(by_default->replication_factor, replicas))
+      return wanted.replication_factor;
+    return static_cast<std::int16_t>(replicas);
+  }
+
   /// An existing topic needs no right to create topics. An empty one gets the wanted policy, because the consumer of a
   /// sink creates a missing topic with the brokers' defaults.
-  result<client::described_topic> ensure_topic(const client::new_topic& wanted, bool is_empty = false) {
+  result<client::described_topic> ensure_topic(client::new_topic wanted, const definition* view,
+                                               bool is_empty = false) {
     MOLDAU_TRY_ASSIGN(auto topic, describe_topic(admin_, wanted.name));
     if (!topic) {
+      if (view != nullptr) {
+        MOLDAU_TRY_ASSIGN(wanted.replication_factor, choose_replicas(wanted, *view));
+      }
       MOLDAU_TRY_ASSIGN(const auto outcomes, admin_.create_topics({wanted}).get());
       const auto& made = outcomes.at(wanted.name);
       if (!made && made.error().code != errc::topic_already_exists) {

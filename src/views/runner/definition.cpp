@@ -156,7 +156,7 @@ result<definition> define_view(sql::read_options options, client::admin& admin, 
     }
   }
   MOLDAU_TRY(tables.topics.finish_statement());
-  const std::vector<std::int64_t> windows_ms = find_input_windows_ms(out.plan);
+  const std::vector<std::int64_t> windows_ms = find_input_windows_ms(out);
   for (std::size_t i = 0; i < out.inputs.size(); ++i) out.inputs[i].window_ms = windows_ms[i];
   for (const view_input& input : out.plan.inputs) {
     MOLDAU_TRY_ASSIGN(const auto table, tables.topics.open(input.request));

@@ -6,6 +6,7 @@
 
 #include "sql/partition_reader.hpp"
 #include "sql/view_status.hpp"
+#include "views/runner/input_windows.hpp"
 #include "views/runner/query_spelling.hpp"
 
 namespace moldau::views {
@@ -32,27 +33,27 @@ result<bool> has_gap(sql::read_context& context, const sql::offset_range& range)
   return false;
 }
 
-/// For each partition of an input: the offset from which its records still matter to both queries.
-result<positions> find_needed_begins(client::admin& admin, const stored_view& before, const definition& after,
-                                     const client::described_topic& topic, const positions& begins) {
-  positions out;
-  for (const auto& [partition, begin] : begins) out[partition] = position_in(before.definition.begins, partition);
-  const auto raise_to = [&](const positions& expired) {
-    for (auto& [partition, needed] : out) needed = std::max(needed, position_in(expired, partition));
-  };
-  const std::int64_t old_window_ms = find_topic_window_ms(before.definition, topic.name);
-  if (old_window_ms > 0) {
-    raise_to(before.progress.expired);
-    if (after.created_ms - before.progress.expiring_ms > old_window_ms) raise_to(before.progress.expiring);
-  }
-  for (const std::int64_t window_ms : {old_window_ms, find_topic_window_ms(after, topic.name)}) {
-    if (window_ms == 0) continue;
-    MOLDAU_TRY_ASSIGN(positions recent, list_offsets_at(admin, list_partitions(topic), after.created_ms - window_ms));
-    // Only a remaining record from before the window shows that the removed ones were that old too.
-    std::erase_if(recent, [&](const auto& one) { return one.second <= begins.at(one.first); });
-    raise_to(recent);
-  }
-  return out;
+/// The offset from which the partition's records may still matter to the view. Timestamps needn't rise with offsets,
+/// so the remaining records say nothing about removed ones. Only the view's own progress does.
+offset find_needed_begin(const stored_view& view, const topic_partition& partition, std::int64_t now_ms) {
+  const offset begin = position_in(view.definition.begins, partition);
+  if (find_topic_window_ms(view.definition, partition.topic) == 0) return begin;
+  const progress& last = view.progress;
+  const std::int64_t period_ms = find_expiry_period_ms(view.definition);
+  const std::int64_t age_ms = now_ms - last.expiring_ms;
+  // An idle view doesn't commit. Its last commit was at most one period after `expiring_ms`.
+  const positions& expired = age_ms > 2 * period_ms ? last.read : age_ms > period_ms ? last.expiring : last.expired;
+  return std::max({begin, position_in(last.expired, partition), position_in(expired, partition)});
+}
+
+/// Whether a table of `lookup` may have had other rows for some of the view's records than it has now.
+result<bool> has_lookup_changed(client::admin& admin, const definition& of, const input_topic& table) {
+  MOLDAU_TRY_ASSIGN(const auto topic, describe_topic(admin, table.name));
+  // A topic that is also another input isn't read ahead.
+  if (!topic || std::ranges::count(of.inputs, table.name, &input_topic::name) > 1) return true;
+  MOLDAU_TRY_ASSIGN(const positions ends, list_offsets(admin, list_partitions(*topic), client::offset_spec::latest(),
+                                                       client::isolation::read_committed));
+  return count_lag(of.ends, ends) > 0;
 }
 
 result<std::string> find_input_loss(sql::read_context& context, client::admin& admin, const stored_view& before,
@@ -64,13 +65,13 @@ result<std::string> find_input_loss(sql::read_context& context, client::admin& a
   MOLDAU_TRY_ASSIGN(
       const positions begins,
       list_offsets(admin, list_partitions(*topic), client::offset_spec::earliest(), client::isolation::read_committed));
-  MOLDAU_TRY_ASSIGN(const positions needed, find_needed_begins(admin, before, after, *topic, begins));
   MOLDAU_TRY_ASSIGN(const auto configs, read_topic_configs(admin, input.name));
   // Compaction keeps all that `latest` and `lookup` need.
   const bool may_have_gaps =
       before.definition.plan.inputs[index].mode == input_mode::records && tombstone_retention_ms(configs);
   for (const auto& [partition, begin] : begins) {
-    const sql::offset_range counted{partition, needed.at(partition), position_in(before.progress.read, partition)};
+    const sql::offset_range counted{partition, find_needed_begin(before, partition, after.created_ms),
+                                    position_in(before.progress.read, partition)};
     if (counted.size() == 0) continue;
     if (begin > counted.begin) return fmt::format("retention has removed records of '{}' that it has read", input.name);
     if (!may_have_gaps) continue;
@@ -110,7 +111,7 @@ result<start_kind> choose_start(client::admin& admin, const std::optional<stored
   }
   MOLDAU_TRY_ASSIGN(const bool is_same, is_same_query(admin, stored->definition, request.query));
   if (is_same) return start_kind::keep;
-  if (!stored->previous || request.discarded_ms == stored->previous->definition.created_ms) return start_kind::build;
+  if (!stored->previous) return start_kind::build;
   MOLDAU_TRY_ASSIGN(const bool is_previous, is_same_query(admin, stored->previous->definition, request.query));
   return is_previous ? start_kind::go_back : start_kind::build;
 }
@@ -130,9 +131,11 @@ result<std::string> find_loss(sql::read_context& context, client::admin& admin, 
   // A view without a key keeps its rows, and a first load has published none.
   if (old_plan.key == key_kind::none ? old_plan.is_stateless || !has_records : !before.progress.is_loaded) return "";
   for (std::size_t i = 0; i < old_plan.inputs.size(); ++i) {
-    // The author of another query expects other rows.
-    if (old_plan.inputs[i].mode == input_mode::lookup && after.query.text == before.definition.query.text)
-      return "it would join its old records with today's rows of lookup()";
+    if (old_plan.inputs[i].mode == input_mode::lookup) {
+      MOLDAU_TRY_ASSIGN(const bool has_changed,
+                        has_lookup_changed(admin, before.definition, before.definition.inputs[i]));
+      if (has_changed) return "it would join its old records with today's rows of lookup()";
+    }
     MOLDAU_TRY_ASSIGN(std::string loss, find_input_loss(context, admin, before, after, i));
     if (!loss.empty()) return loss;
   }

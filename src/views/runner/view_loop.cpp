@@ -7,6 +7,7 @@
 #include <set>
 
 #include "views/runner/input_reader.hpp"
+#include "views/runner/input_windows.hpp"
 #include "views/runner/overwritten_records.hpp"
 #include "views/runner/step_decoder.hpp"
 
@@ -282,8 +283,12 @@ class view_loop {
   }
 
   result<void> finish_step(std::span<const step_record> records, std::vector<result_change> changes) {
+    const std::int64_t future_ms = options_.wall_ms() + timestamp_lead_max_ms;
     for (std::size_t i = 0; i < records.size(); ++i) {
       const step_record& one = records[i];
+      // A record from the future stays in a window for longer.
+      if (one.record->timestamp_ms > future_ms)
+        progress_.expiring_ms = std::max(progress_.expiring_ms, one.record->timestamp_ms);
       if (one.fault) {
         MOLDAU_TRY(output_.skip(describe_bad_record(one, *one.fault)));
         ++progress_.skipped_records;
