@@ -4,12 +4,14 @@
 
 #include <algorithm>
 #include <map>
+#include <optional>
 
 #include "common/calendar_types.hpp"
 #include "data/field_path.hpp"
 #include "data/json.hpp"
 #include "data/unlikely_times.hpp"
 #include "data/written_numbers.hpp"
+#include "moldau/connect/decimal.hpp"
 #include "moldau/connect/utf8.hpp"
 
 namespace moldau::connectors::search {
@@ -31,26 +33,41 @@ bool has_integer_kind(const value& one) {
          kind == value_kind::int64;
 }
 
-/// Only text and whole numbers: others have more than one way to be written.
+/// Other kinds of keys have more than one way to be written. With `keeps_types` they get their readable form, which is
+/// JSON for a key of several fields.
+result<value> key_for_id(const record& one, const search_options& options) {
+  if (!options.keeps_types || one.key.is_null() || has_integer_kind(one.key) || one.key.kind() == value_kind::string) {
+    return one.key;
+  }
+  value readable = data::to_readable(one.key_schema ? one.key_schema : one.key.type(), one.key);
+  if (readable.kind() == value_kind::string) return readable;
+  std::string json;
+  MOLDAU_TRY(data::append_json(json, readable));
+  return value(json);
+}
+
 result<std::string> id_for(const record& one, const search_options& options, id_topic named) {
   if (ignores_keys_of(one.topic, options)) {
     return (named == id_topic::routed ? one.topic : one.original_topic) + "+" +
            std::to_string(one.partition.value_or(one.original_partition)) + "+" + std::to_string(one.offset);
   }
-  if (has_integer_kind(one.key)) return std::to_string(one.key.integer());
-  switch (one.key.kind()) {
+  MOLDAU_TRY_ASSIGN(const value key, key_for_id(one, options));
+  if (has_integer_kind(key)) return std::to_string(key.integer());
+  switch (key.kind()) {
     case value_kind::string:
-      if (one.key.text().empty()) return bad_data("The key, which is the document's id, is empty");
-      if (one.key.text().size() > id_bytes_max) {
-        return bad_data("The key has " + std::to_string(one.key.text().size()) +
+      if (key.text().empty()) return bad_data("The key, which is the document's id, is empty");
+      if (key.text().size() > id_bytes_max) {
+        return bad_data("The key has " + std::to_string(key.text().size()) +
                         " bytes, but a document's id may have at most " + std::to_string(id_bytes_max));
       }
-      if (!is_utf8(one.key.text())) return bad_data("The key, which is the document's id, isn't UTF-8");
-      return std::string(one.key.text());
+      if (!is_utf8(key.text())) return bad_data("The key, which is the document's id, isn't UTF-8");
+      return std::string(key.text());
     case value_kind::null:
       return bad_data("The record has no key, which is the document's id (key.ignore=true takes the offset)");
     default:
-      return bad_data("The key is neither text nor a whole number, and so can't be the document's id");
+      return bad_data(
+          "The key is neither text nor a whole number, and so can't be the document's id. With "
+          "moldau.typed.values=true, the id is the key as JSON");
   }
 }
 
@@ -118,6 +135,79 @@ value with_dates(const schema& type, const value& one, const value& mapping, con
   return one.type() ? value::structure(one.type(), items) : value::array(items);
 }
 
+/// A value without a schema may still be a date or a time.
+schema type_or_own(const schema& type, const value& one) {
+  if (type) return type;
+  if (one.kind() == value_kind::date) return schema::date();
+  if (one.kind() == value_kind::time) return schema::time();
+  return one.kind() == value_kind::timestamp ? schema::timestamp() : one.type();
+}
+
+bool is_text_field(std::string_view field_type) {
+  return field_type.contains("text") || field_type.contains("keyword") || field_type == "wildcard";
+}
+
+value to_typed_decimal(const schema& type, const value& one, const value& mapping) {
+  if (!mapping["properties"].is_null()) return one;
+  value number = data::to_readable(type, one);
+  // The cluster would map a first whole number as `long`, and then cut the fractions of later ones.
+  const bool may_have_fraction = type.name() != decimal_name || type.scale() > 0;
+  if (!mapping.is_null() || !may_have_fraction || number.kind() != value_kind::decimal || number.scale() > 0) {
+    return number;
+  }
+  return parse_decimal(decimal_text(number), 1).value_or(number);
+}
+
+/// ISO 8601 text, unless the field's mapping can't read it.
+value to_typed_time(const schema& type, const value& one, const value& mapping) {
+  const std::string_view field_type = mapping["type"].text();
+  const std::string_view format = mapping["format"].text();
+  if (mapping.is_null() || is_text_field(field_type)) return data::to_readable(type, one);
+  if (!field_type.starts_with("date") || !is_calendar_type(type) || format.contains("micros")) return one;
+  const bool reads_text = format.empty() || format.contains("date_optional_time");
+  return reads_text ? data::to_readable(type, one) : to_date_format(type, one, format);
+}
+
+/// Gives dates, times and decimals a form that needs no schema. Nothing if the value has none of them.
+std::optional<value> with_types(const schema& given, const value& one, const value& mapping, const value& templates) {
+  if (one.is_null()) return std::nullopt;
+  const schema type = type_or_own(given, one);
+  using enum data::logical_kind;
+  const data::logical_kind kind = data::logical_type_of(type).kind;
+  if (kind == json || kind == uuid) return std::nullopt;
+  if (kind == decimal) return to_typed_decimal(type, one, mapping);
+  if (kind != none) return to_typed_time(type, one, mapping);
+
+  const auto convert_field = [&](std::string_view name, const schema& part, const value& item) -> std::optional<value> {
+    const bool is_plain =
+        item.items().empty() && item.map_size() == 0 && data::logical_type_of(type_or_own(part, item)).kind == none;
+    if (is_plain) return std::nullopt;
+    return with_types(part, item, field_mapping(mapping, std::string(name), templates), templates);
+  };
+  const schema item_type = type ? type.items() : type;
+  if (one.kind() == value_kind::map) {
+    std::vector<value::entry> entries;
+    for (std::size_t i = 0; i < one.map_size(); ++i) {
+      auto changed = convert_field(one.map_key(i).text(), item_type, one.map_value(i));
+      if (!changed) continue;
+      for (std::size_t k = entries.size(); k < one.map_size(); ++k)
+        entries.emplace_back(one.map_key(k), one.map_value(k));
+      entries[i].second = *std::move(changed);
+    }
+    return entries.empty() ? std::nullopt : std::optional(value::map(entries));
+  }
+  std::vector<value> items;
+  for (std::size_t i = 0; i < one.items().size(); ++i) {
+    auto changed = one.type() ? convert_field(one.type().field_name(i), one.type().field_type(i), one.items()[i])
+                              : with_types(item_type, one.items()[i], mapping, templates);
+    if (!changed) continue;
+    if (items.empty()) items.assign(one.items().begin(), one.items().end());
+    items[i] = *std::move(changed);
+  }
+  if (items.empty()) return std::nullopt;
+  return one.type() ? value::structure(one.type(), items) : value::array(items);
+}
+
 /// Sets `@timestamp`, which a data stream needs.
 result<void> add_time(std::string& document, const record& one, const search_options& options, bulk_item& item) {
   const auto& names = options.timestamp_fields;
@@ -143,11 +233,14 @@ result<void> add_time(std::string& document, const record& one, const search_opt
   return {};
 }
 
-void append_mapping(std::string& to, const schema& type) {
+void append_mapping(std::string& to, const schema& type, bool keeps_types) {
   const std::string_view name = type.name();
   const auto simple = [&](const std::string& kind) { to += R"({"type":")" + kind + "\"}"; };
-  if (name == decimal_name) return simple("double");
-  if (name == date_name || name == time_name || name == timestamp_name) return simple("date");
+  using enum data::logical_kind;
+  const data::logical_kind logical = keeps_types ? data::logical_type_of(type).kind : none;
+  if (name == decimal_name || logical == decimal) return simple("double");
+  if (logical == time || logical == duration) return simple("keyword");
+  if (!keeps_types && (name == date_name || name == time_name || name == timestamp_name)) return simple("date");
   if (is_calendar_type(type)) {
     // Otherwise the index would refuse a row with PostgreSQL's "infinity".
     to += R"({"type":"date","ignore_malformed":true})";
@@ -157,7 +250,7 @@ void append_mapping(std::string& to, const schema& type) {
     to += R"({"type":"text","fields":{"keyword":{"type":"keyword","ignore_above":256}}})";
     return;
   }
-  if (type.type() == schema_type::array && type.items()) return append_mapping(to, type.items());
+  if (type.type() == schema_type::array && type.items()) return append_mapping(to, type.items(), keeps_types);
   // A map's names are only known when the documents come.
   static const std::map<schema_type, std::string> field_types{
       {schema_type::boolean, "boolean"}, {schema_type::int8, "byte"},    {schema_type::int16, "short"},
@@ -170,7 +263,7 @@ void append_mapping(std::string& to, const schema& type) {
     if (i > 0) to += ',';
     data::append_json_string(to, type.field_name(i));
     to += ':';
-    append_mapping(to, type.field_type(i));
+    append_mapping(to, type.field_type(i), keeps_types);
   }
   to += "}}";
 }
@@ -228,7 +321,10 @@ result<bulk_item> item_for(const record& one, const search_options& options, con
     return bad_data("The value is no structure or map, and so no document");
   }
   std::string document;
-  const value row = with_dates(one.value_schema, one.value, layout.mapping, layout.mapping["dynamic_templates"]);
+  const value& templates = layout.mapping["dynamic_templates"];
+  const value row = options.keeps_types
+                        ? with_types(one.value_schema, one.value, layout.mapping, templates).value_or(one.value)
+                        : with_dates(one.value_schema, one.value, layout.mapping, templates);
   MOLDAU_TRY(data::append_json(document, row, {.has_dates_in_ms = true, .has_compact_maps = options.has_compact_maps}));
   if (!document.starts_with('{'))
     return bad_data("The value is a map that isn't written as an object, and so no document");
@@ -237,9 +333,9 @@ result<bulk_item> item_for(const record& one, const search_options& options, con
   return out;
 }
 
-std::string mapping_for(const schema& type) {
+std::string mapping_for(const schema& type, bool keeps_types) {
   std::string out;
-  if (type && type.type() == schema_type::structure) append_mapping(out, type);
+  if (type && type.type() == schema_type::structure) append_mapping(out, type, keeps_types);
   return out;
 }
 

@@ -43,6 +43,6 @@ struct index_layout {
                                          const index_layout& layout = {});
 
 /// The mapping of an index for records with this schema, as JSON; empty if the schema is no structure.
-[[nodiscard]] std::string mapping_for(const connect::schema& type);
+[[nodiscard]] std::string mapping_for(const connect::schema& type, bool keeps_types = false);
 
 }  // namespace moldau::connectors::search

@@ -253,6 +253,7 @@ search_options search_options::from(const settings& with) {
       .topics_without_keys = with.list("topic.key.ignore"),
       .ignores_schemas = with.flag("schema.ignore"),
       .topics_without_schemas = with.list("topic.schema.ignore"),
+      .keeps_types = with.flag(data::opt_in::typed_values),
       .has_compact_maps = with.flag("compact.map.entries"),
       .drops_invalid = with.flag("drop.invalid.message"),
       .keeps_skipped = is(with, "errors.tolerance", "all") && !with.text("errors.deadletterqueue.topic.name").empty(),

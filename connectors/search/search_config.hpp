@@ -26,6 +26,8 @@ struct search_options {
   std::vector<std::string> topics_without_keys;
   bool ignores_schemas = false;
   std::vector<std::string> topics_without_schemas;
+  /// Dates and times are written as ISO 8601 text and decimals as numbers, unless their field is mapped otherwise.
+  bool keeps_types = false;
   bool has_compact_maps = true;
   null_values nulls = null_values::fail;
   bad_documents malformed = bad_documents::fail;

@@ -135,8 +135,9 @@ result<value> search_sink_task::prepare_index(const record& first, const std::st
   }
   const auto& without = options_.topics_without_schemas;
   const bool has_schema = !options_.ignores_schemas && std::ranges::find(without, first.topic) == without.end();
-  const std::string mapping = has_schema && options_.data_stream.empty() ? mapping_for(first.value_schema) : "";
-  if (mapping.empty() && !first.value.type()) return value();
+  const std::string mapping =
+      has_schema && options_.data_stream.empty() ? mapping_for(first.value_schema, options_.keeps_types) : "";
+  if (mapping.empty() && !first.value.type() && !options_.keeps_types) return value();
   MOLDAU_TRY_ASSIGN(const http_response known, ask("GET", path + "/_mapping"));
   if (is_transient(known)) return refusal::of(known).to_error("Reading the mapping of " + index);
   if (!mapping.empty() && known.status < 400 && !known.body.contains("\"properties\"")) {

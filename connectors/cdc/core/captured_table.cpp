@@ -230,7 +230,14 @@ result<void> captured_table::refuse(std::span<value> row, std::size_t column, co
 
 bool captured_table::replace_non_finite(std::span<value> row, std::size_t column) const {
   if (!setup_.options.tolerates_non_finite || is_key(column)) return false;
-  warn_of_replacement(column, "holds NaN or an infinity, which is sent as null. decimal.handling.mode=string keeps it");
+  constexpr std::string_view how =
+      "holds NaN or an infinity, which is sent as null. decimal.handling.mode=string keeps it";
+  // A preview prints notes as warnings.
+  if (setup_.note != nullptr && !setup_.context.is_preview() && !replaced_columns_.contains(column)) {
+    const std::string name = id().text() + "." + columns()[column].name;
+    setup_.note->warn("nulls in " + name, "The column " + name + " " + std::string(how));
+  }
+  warn_of_replacement(column, how);
   row[column] = {};
   return true;
 }

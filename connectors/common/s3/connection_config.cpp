@@ -138,6 +138,7 @@ void define_connection(connect::config_definition& to) {
       {required_key("s3.bucket.name", "The bucket, which must exist"),
        text_key("s3.region", "us-west-2", "The bucket's region"),
        text_key("store.url", "", "The address of an S3 server other than Amazon's"),
+       text_key("storage.class", "io.confluent.connect.s3.storage.S3Storage", "Only the default is supported"),
        flag_key("s3.path.style.access.enabled", "true", "Uses host/bucket/key instead of bucket.host/key"),
        flag_key("s3.wan.mode", "false", "Uses Amazon's accelerated endpoint"),
        text_key("aws.access.key.id", "", "Without it, credentials come from the environment, a profile or a role"),

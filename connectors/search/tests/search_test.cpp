@@ -357,6 +357,42 @@ TEST(SearchDocuments, MillisecondsThatLookLikeAYearAreWrittenAsText) {
   EXPECT_TRUE(lines.contains(R"({"a":"1969-12-31","b":86400000})")) << lines;
 }
 
+TEST(SearchDocuments, TypedValuesAreTextAndNumbersUnlessTheMappingCannotReadThem) {
+  const schema unscaled = schema::structure()
+                              .named("io.debezium.data.VariableScaleDecimal")
+                              .field("scale", schema::int32())
+                              .field("value", schema::bytes());
+  const schema type = schema::structure()
+                          .field("day", schema::int32().named("io.debezium.time.Date"))
+                          .field("at", schema::int64().named("io.debezium.time.MicroTime"))
+                          .field("seen", schema::map(schema::string(), schema::array(schema::timestamp())))
+                          .field("n", unscaled);
+  const value row = value::structure(
+      type, {1, std::int64_t{86'399'500'000}, value::map({{"k", value::array({value::timestamp(86'400'000)})}}),
+             value::structure(unscaled, {0, value::bytes(parse_decimal("10").value().bytes())})});
+  const auto written = [&](const value& content, const std::string& mapping) {
+    const index_layout layout{.mapping = data::parse_json(mapping).value()};
+    const auto options = options_with({{"moldau.typed.values", "true"}});
+    const std::string lines = item_for(document(0, "k", content), options, layout).value().lines;
+    return lines.substr(lines.find('\n') + 1);
+  };
+  const std::string times = R"({"day":"1970-01-02","at":"23:59:59.500","seen":{"k":["1970-01-02T00:00:00Z"]},)";
+  EXPECT_EQ(written(row, "{}"), times + "\"n\":10.0}\n");
+  EXPECT_EQ(written(row, mapping_for(type, true)), times + "\"n\":10}\n");
+  EXPECT_TRUE(written(row, R"({"properties":{"day":{"type":"date","format":"epoch_millis"},"at":{"type":"long"}}})")
+                  .starts_with(R"({"day":86400000,"at":86399500000,)"));
+  EXPECT_EQ(written(value::map({{"a", 1}, {"day", value::date(1)}}), "{}"), "{\"a\":1,\"day\":\"1970-01-02\"}\n");
+  EXPECT_TRUE(lines_of(document(0, "k", row), {}).contains(R"({"day":1,"at":86399500000,)"));
+}
+
+TEST(SearchDocuments, AKeyOfSeveralFieldsBecomesAnIdWithTheAdvisedSetting) {
+  const schema type = schema::structure().field("id", schema::int32()).field("day", schema::date());
+  const record one = document(0, value::structure(type, {7, value::date(1)}), value::map({{"n", 1}}));
+  EXPECT_TRUE(lines_of(one, {}).contains("With moldau.typed.values=true"));
+  const auto item = item_for(one, options_with({{"moldau.typed.values", "true"}}));
+  EXPECT_EQ(item.value().id, R"({"id":7,"day":"1970-01-02"})");
+}
+
 TEST(SearchDocuments, DebeziumsDatesFollowTheExistingMapping) {
   const schema day = schema::int32().named("io.debezium.time.Date");
   const value row = value::structure(schema::structure().field("a", day).field("b", day), {1, 1});

@@ -27,6 +27,11 @@ config_definition auto_converter::definition() {
                  .importance = importance::low,
                  .doc = "Whether a null in JSON with its schema becomes its field's default. True if no converter is "
                         "named, except for change data capture."});
+  out.push_back({.name = "wrapper.for.nullables",
+                 .type = config_type::boolean,
+                 .default_value = "false",
+                 .importance = importance::low,
+                 .doc = "Whether Protobuf's wrapper messages are read as their values. True in edition 2027."});
   out.push_back(
       {.name = "rows",
        .type = config_type::boolean,
@@ -40,6 +45,7 @@ result<void> auto_converter::configure(const settings& with, bool is_key) {
   MOLDAU_TRY(check_settings(definition(), with));
   is_key_ = is_key;
   if (!with.text("rows").empty()) wants_rows_ = with.flag("rows");
+  if (with.flag("wrapper.for.nullables")) wrappers_.emplace();
   has_registry_ = !with.text("schema.registry.url").empty();
   MOLDAU_TRY_ASSIGN(configured_form_, records::parse_form(detail::trim(with.text("form"))));
   records::reader_options options{
@@ -85,6 +91,7 @@ result<typed_value> auto_converter::from_record(std::string_view topic, const re
     if (known == forms_.end()) forms_.emplace(topic, configured_form_);
     if (configured_form_ == records::form::envelope) return open_envelope(topic, bytes);
     MOLDAU_TRY_ASSIGN(records::decoded got, reader_->read(record));
+    if (wrappers_ && got.form == records::form::protobuf) wrappers_->apply(got.content);
     return std::move(got.content);
   }
   // An empty Protobuf message has only its header.
@@ -111,6 +118,7 @@ result<typed_value> auto_converter::from_record(std::string_view topic, const re
                     "bad records, add {0}.converter={3} and errors.tolerance=all to the connector",
                     role(), name_of(got.form), name_of(known->second), class_name));
   }
+  if (wrappers_ && got.form == records::form::protobuf) wrappers_->apply(got.content);
   return std::move(got.content);
 }
 

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "connect/converters/json_converter.hpp"
+#include "connect/converters/protobuf_wrappers.hpp"
 #include "connect/converters/record_converter.hpp"
 #include "records/reader.hpp"
 
@@ -56,6 +57,7 @@ class auto_converter final : public record_converter {
   std::optional<bool> wants_rows_;
   records::form configured_form_ = records::form::detect;
   std::optional<records::reader> reader_;
+  std::optional<wrapper_opener> wrappers_;
   json_converter envelopes_;
   std::optional<json_converter> captured_rows_;
   /// The last envelope was a captured row, so `captured_rows_` tries the next one first.

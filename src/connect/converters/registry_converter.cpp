@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "connect/converters/checked_settings.hpp"
+#include "connect/converters/compatible_schemas.hpp"
 #include "connect/converters/protobuf_subjects.hpp"
 #include "moldau/connect/connector.hpp"
 #include "moldau/schema/framing.hpp"
@@ -64,6 +65,9 @@ void add_subject_keys(config_definition& to) {
                 .default_value = "-1",
                 .doc = "With auto.register.schemas=false: write with this schema.",
                 .least = -1});
+  add_flag(
+      to, "keep.schemas.compatible", false,
+      "For values: whether new fields are optional, and Protobuf's fields keep their numbers. True in edition 2027.");
   add_flag(to, "normalize.schemas", false, "Whether the registry normalizes the schemas.");
   for (const std::string_view role : {"key", "value"}) {
     config_key& key = to.emplace_back(config_key{.name = fmt::format("{}.subject.name.strategy", role),
@@ -94,6 +98,8 @@ void add_format_keys(config_definition& to, schemas::format type) {
     add_flag(to, "optional.for.nullables", true,
              "Mark nullable fields as optional; otherwise a null becomes 0 or empty.");
     add_flag(to, "wrapper.for.nullables", false, "Use Protobuf's wrapper messages for nullable fields.");
+    add_flag(to, "allow.null.as.empty", false,
+             "Write a null as empty, instead of refusing it, in a field that can't hold one, such as a list or a map.");
     add_flag(to, "allow.time.truncation", false,
              "Cut times that are finer than a millisecond, instead of refusing them.");
     add_fixed(to, "wrapper.for.raw.primitives", "true");
@@ -194,7 +200,11 @@ result<void> registry_converter::configure(const settings& with, bool is_key) {
   MOLDAU_TRY_ASSIGN(schemas::registry_client client, make_registry_client(with));
   schemas_.emplace(std::move(client));
   options_ = read_connect_options(with);
+  write_options_ = options_;
+  if (with.flag("allow.null.as.empty")) write_options_.marks_optional = false;
   is_key_ = is_key;
+  // A key with another schema belongs to another row, so the registry's refusal is useful.
+  keeps_compatible_ = !is_key && with.flag("keep.schemas.compatible");
   const std::string_view strategy = with.text(is_key ? "key.subject.name.strategy" : "value.subject.name.strategy");
   subject_has_topic_ = strategy.contains(".Topic");
   subject_has_name_ = strategy.contains("RecordName");
@@ -224,7 +234,7 @@ result<void> registry_converter::encode(std::string_view topic, const schema& ty
   }
   buffer_.clear();
   schemas::detail::append_schema_id(buffer_, found->second.id);
-  return found->second.parsed->from_connect(type, in, options_, buffer_);
+  return found->second.parsed->from_connect(type, in, write_options_, buffer_);
 }
 
 result<registry_converter::write_target> registry_converter::find_target(std::string_view topic, const schema& type) {
@@ -252,6 +262,10 @@ result<registry_converter::write_target> registry_converter::find_target(std::st
     MOLDAU_TRY_ASSIGN(const bool continues,
                       continues_alternative(schemas_->cache(), chosen, alternative, source, normalizes_));
     if (continues) chosen = std::move(alternative);
+  }
+  if (keeps_compatible_ && auto_registers_ && !is_dry_run_ && chosen.schema == own) {
+    MOLDAU_TRY_ASSIGN(auto compatible, find_compatible_schema(schemas_->cache(), chosen, type, options_, normalizes_));
+    if (compatible) chosen.schema = *std::move(compatible);
   }
 
   const schemas::registry_client& registry = schemas_->cache().registry();

@@ -54,12 +54,15 @@ class registry_converter : public record_converter {
 
   const moldau::schema::format type_;
   moldau::schema::connect_options options_;
+  /// The options for the records, which may allow more than those for their schema.
+  moldau::schema::connect_options write_options_;
   bool is_key_ = false;
   bool subject_has_topic_ = true;
   bool subject_has_name_ = false;
   bool auto_registers_ = true;
   bool uses_latest_ = false;
   bool normalizes_ = false;
+  bool keeps_compatible_ = false;
   bool is_dry_run_ = false;
   std::int32_t fixed_id_ = -1;
   std::optional<records::schema_resolver> schemas_;

@@ -272,6 +272,11 @@ result<named_converter> make_converter(const environment& in, const std::string&
   if (connector.flag(data::opt_in::typed_values) && has_key("object.additional.properties")) {
     given.try_emplace("object.additional.properties", "false");
   }
+  if (connector.flag(data::opt_in::typed_values)) {
+    const std::string key =
+        in.connector->kind == abi::plugin_kind::sink ? "wrapper.for.nullables" : "keep.schemas.compatible";
+    if (has_key(key)) given.try_emplace(key, "true");
+  }
   const bool has_decimal_format = given.contains("decimal.format");
   // This is the default of JsonConverter, whose place it takes.
   const bool has_default_nulls = detects && given.try_emplace("replace.null.with.default", "true").second;

@@ -67,8 +67,8 @@ class message_writer {
     if (!shape.is_optional()) return invalid_data("it is required, but null");
     if (field == nullptr || field->has_presence() || !options_.marks_optional) return {};
     return invalid_data(
-        "this field can't hold a null in Protobuf; with optional.for.nullables=false it becomes empty. Also set "
-        "wrapper.for.nullables=true, so that numbers and texts keep their nulls");
+        "this field can't hold a null in Protobuf. To write it as empty, add "
+        "value.converter.allow.null.as.empty=true where value.converter is set");
   }
 
   result<void> write_member(const pb::FieldDescriptor& field, const value& from, pb::Message& to) const {

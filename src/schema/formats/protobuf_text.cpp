@@ -1,5 +1,6 @@
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <array>
 #include <cctype>
 #include <ranges>
@@ -9,6 +10,7 @@
 #include "schema/definitions.hpp"
 #include "schema/formats/formats.hpp"
 #include "schema/formats/protobuf_file.hpp"
+#include "schema/formats/protobuf_successor.hpp"
 #include "schema/formats/variants.hpp"
 #include "schema/limits.hpp"
 
@@ -101,11 +103,13 @@ enum class proto_layout : std::uint8_t {
   former,
 };
 
-/// Writes the .proto text for a struct. Fields are numbered by their position, as Confluent's converter does.
+/// Writes the .proto text for a struct. Fields are numbered by their position, as Confluent's converter does,
+/// unless their message is in the `earlier` file.
 class proto_text_writer {
  public:
-  proto_text_writer(const connect_options& options, proto_layout layout)
-      : options_(options), is_former_(layout == proto_layout::former) {}
+  proto_text_writer(const connect_options& options, proto_layout layout,
+                    const protobuf::pb::FileDescriptor* earlier = nullptr)
+      : options_(options), is_former_(layout == proto_layout::former), earlier_(earlier) {}
 
   result<std::string> write_file(const connect::schema& shape) {
     std::string out(proto_syntax);
@@ -131,7 +135,42 @@ class proto_text_writer {
     std::set<std::string> message_names = {};
     std::vector<std::pair<connect::schema, std::string>> defined = {};
     int last_number = 0;
+    /// The same message in the earlier file, and the numbers of its fields that remain.
+    const protobuf::pb::Descriptor* earlier = nullptr;
+    std::set<int> kept_numbers = {};
   };
+
+  void find_earlier_message(const std::string& name, const message_scope& in, message_scope& own) const {
+    if (earlier_ != nullptr && in.is_file) own.earlier = earlier_->FindMessageTypeByName(name);
+    if (in.earlier != nullptr) own.earlier = in.earlier->FindNestedTypeByName(name);
+    if (own.earlier == nullptr) return;
+    for (int i = 0; i < own.earlier->field_count(); ++i) {
+      own.last_number = std::max(own.last_number, own.earlier->field(i)->number());
+    }
+    for (int i = 0; i < own.earlier->reserved_range_count(); ++i) {
+      own.last_number = std::max(own.last_number, own.earlier->reserved_range(i)->end - 1);
+    }
+  }
+
+  /// A later field must not take a dropped field's number, and a registry refuses a version that lacks a message.
+  void keep_dropped_parts(message_scope& own) {
+    if (own.earlier == nullptr) return;
+    std::set<std::pair<int, int>> reserved;
+    for (int i = 0; i < own.earlier->reserved_range_count(); ++i) {
+      reserved.emplace(own.earlier->reserved_range(i)->start, own.earlier->reserved_range(i)->end - 1);
+    }
+    for (int i = 0; i < own.earlier->field_count(); ++i) {
+      const int number = own.earlier->field(i)->number();
+      if (!own.kept_numbers.contains(number)) reserved.emplace(number, number);
+    }
+    for (const auto& [first, last] : reserved) own.fields += fmt::format("reserved {} to {};\n", first, last);
+    for (int i = 0; i < own.earlier->nested_type_count(); ++i) {
+      const protobuf::pb::Descriptor& nested = *own.earlier->nested_type(i);
+      if (nested.options().map_entry() || own.message_names.contains(nested.name())) continue;
+      own.messages += protobuf::without_aliases(nested.DebugString());
+      for (int k = 0; k < earlier_->dependency_count(); ++k) imports_.insert(earlier_->dependency(k)->name());
+    }
+  }
 
   /// The part of a schema's metadata that an option holds.
   struct meta_choice {
@@ -174,7 +213,9 @@ class proto_text_writer {
     const std::string name = claim_name(simple_name(shape), in);
     message_scope own{.path = in.path + "." + name};
     for (std::size_t i = 0; i < shape.field_count(); ++i) own.field_names.emplace(shape.field_name(i));
+    find_earlier_message(name, in, own);
     MOLDAU_TRY(add_fields(shape, false, own));
+    keep_dropped_parts(own);
     // Fields that share a message may differ in their parameters.
     const std::string meta =
         metadata(shape, {.has_identity = true, .has_parameters = is_former_ || in.is_file, .marks_map = false});
@@ -252,8 +293,11 @@ class proto_text_writer {
   }
 
   static void append_field(std::string_view type, std::string_view name, std::string_view meta, message_scope& to) {
-    to.fields += fmt::format("{} {} = {}{};\n", type, scrubbed_name(name), ++to.last_number,
-                             meta.empty() ? "" : fmt::format(" [(confluent.field_meta) = {}]", meta));
+    const auto* const known = to.earlier != nullptr ? protobuf::find_field(*to.earlier, scrubbed_name(name)) : nullptr;
+    if (known != nullptr) to.kept_numbers.insert(known->number());
+    to.fields +=
+        fmt::format("{} {} = {}{};\n", type, scrubbed_name(name), known != nullptr ? known->number() : ++to.last_number,
+                    meta.empty() ? "" : fmt::format(" [(confluent.field_meta) = {}]", meta));
   }
 
   result<std::string> type_name(const connect::schema& shape, message_scope& in) {
@@ -307,6 +351,7 @@ class proto_text_writer {
 
   const connect_options& options_;
   const bool is_former_;
+  const protobuf::pb::FileDescriptor* const earlier_;
   walk_budget budget_{connect_types_max};
   std::set<std::string_view> imports_;
   int unnamed_ = 0;
@@ -329,6 +374,16 @@ std::optional<definition> alternative_protobuf_definition(const connect::schema&
     return definition{.type = format::protobuf, .text = all_wrappers_text()};
   if (!shape || shape.type() != schema_type::structure) return std::nullopt;
   auto text = proto_text_writer(options, proto_layout::former).write_file(shape);
+  if (!text) return std::nullopt;
+  return definition{.type = format::protobuf, .text = *std::move(text)};
+}
+
+std::optional<definition> protobuf_successor(const definition& latest, const connect::schema& shape,
+                                             const connect_options& options) {
+  if (!shape || shape.type() != schema_type::structure || latest.type != format::protobuf) return std::nullopt;
+  const auto earlier = protobuf::file::parse(latest.text, {});
+  if (!earlier) return std::nullopt;
+  auto text = proto_text_writer(options, proto_layout::confluent, &(*earlier)->descriptor()).write_file(shape);
   if (!text) return std::nullopt;
   return definition{.type = format::protobuf, .text = *std::move(text)};
 }

@@ -2,8 +2,10 @@
 
 import hashlib
 import json
+import threading
 import unittest
 from decimal import Decimal
+from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
 from pipelines import EDITION, PLAIN_JSON, UPSERTS, PipelineTest, transform
 from testbed.guide import example
@@ -11,6 +13,7 @@ from testbed.guide import settings as guide_settings
 from testbed.ports import free_port
 from testbed.servers import databases
 from testbed.tool import run
+from testbed.worker import call
 
 
 def document_event(operation, document):
@@ -19,9 +22,53 @@ def document_event(operation, document):
     return f"{json.dumps(key)}\t{json.dumps(event)}\n"
 
 
+class SearchCluster(ThreadingHTTPServer):
+    """Collects documents and mappings. Its indexes always seem to be new."""
+
+    class Handler(BaseHTTPRequestHandler):
+        def do_GET(self):
+            body = self.rfile.read(int(self.headers["Content-Length"] or 0))
+            lines = [json.loads(line, parse_float=Decimal) for line in body.splitlines()]
+            answer = {}
+            if "_bulk" in self.path:
+                sent = [(action["index"]["_id"], row) for action, row in zip(lines[::2], lines[1::2], strict=True)]
+                self.server.documents.extend(sent)
+                answer = {"errors": False, "items": [{"index": {"status": 201}}] * len(sent)}
+            elif self.command == "PUT" and self.path.endswith("/_mapping"):
+                self.server.mappings.append(lines[0]["properties"])
+            self.send_response(200)
+            self.end_headers()
+            if self.command != "HEAD":
+                self.wfile.write(json.dumps(answer).encode())
+
+        do_HEAD = do_PUT = do_POST = do_GET
+
+        def log_message(self, *_):
+            pass
+
+    def __init__(self):
+        super().__init__(("127.0.0.1", 0), self.Handler)
+        self.url, self.documents, self.mappings = f"http://127.0.0.1:{self.server_port}", [], []
+        threading.Thread(target=self.serve_forever, args=(0.02,), daemon=True).start()
+
+    def __exit__(self, *_):
+        self.shutdown()
+        self.server_close()
+
+
 class EditionTest(PipelineTest):
     def produce(self, topic, *lines):
         self.tool("produce", topic, stdin="".join(f"{line}\n" for line in lines))
+
+    def capture(self, table, columns, rows, more=None, topic_options=()):
+        self.postgres.run(f"CREATE TABLE {table} ({columns}); INSERT INTO {table} VALUES {rows}", "shop")
+        topic = f"{table}.public.{table}"
+        self.tool("topic", "create", topic, *topic_options)
+        self.create(f"{table}-source", self.capturing_source(table) | {"status.update.interval.ms": 200} | (more or {}))
+        return topic
+
+    def ids(self, table):
+        return sorted(row["id"] for row in self.postgres_rows(table))
 
     def check(self, settings, *options):
         file = self.folder / "checked.json"
@@ -273,21 +320,11 @@ class Copies(EditionTest):
         cls.addClassCleanup(cls.mariadb.remove)
         cls.mariadb.run("CREATE DATABASE shop; CREATE DATABASE copies;")
 
-    def capture(self, table, columns, rows, more=None, topic_options=()):
-        self.postgres.run(f"CREATE TABLE {table} ({columns}); INSERT INTO {table} VALUES {rows}", "shop")
-        topic = f"{table}.public.{table}"
-        self.tool("topic", "create", topic, *topic_options)
-        self.create(f"{table}-source", self.capturing_source(table) | {"status.update.interval.ms": 200} | (more or {}))
-        return topic
-
     def mariadb_sink(self, topic, table):
         return self.postgres_sink(topic, table) | {"connection.url": f"jdbc:mariadb://127.0.0.1:{self.mariadb.port}/copies"}
 
     def mariadb_rows(self, table, columns="*"):
         return self.mariadb.try_run(f"SELECT {columns} FROM {table} ORDER BY id", "copies").stdout.splitlines()
-
-    def ids(self, table):
-        return sorted(row["id"] for row in self.postgres_rows(table))
 
     def full_types(self, table, database):
         return self.postgres.run(f"SELECT attname, format_type(atttypid, atttypmod) FROM pg_attribute WHERE attrelid = "
@@ -409,18 +446,6 @@ class Copies(EditionTest):
         read = ("consume", "outbox.event.order", "-e", "-f", "%s")
         self.until("the message is sent", lambda: self.tool(*read))
         self.assertEqual(self.tool(*read), payload)
-
-    def test_the_advice_for_a_null_array_in_protobuf_keeps_other_nulls(self):
-        registry = {"value.converter.schema.registry.url": self.registry}
-        protobuf = registry | {"value.converter": "ProtobufConverter"}
-        topic = self.capture("tagged", "id int PRIMARY KEY, n int, note text, tags text[]", "(1, NULL, NULL, NULL)",
-                             protobuf | {"value.converter.optional.for.nullables": "false",
-                                         "value.converter.wrapper.for.nullables": "true"})
-        self.create("tagged", self.file_sink(topic, "tagged") | registry)
-        self.create("strict", self.polling_source("tagged") | protobuf)
-        self.wait_for_status("strict", "FAILED", "wrapper.for.nullables=true")
-        self.until("the row arrives", lambda: self.file_rows("tagged"))
-        self.assertEqual(self.file_rows("tagged"), [{"id": 1, "n": None, "note": None, "tags": []}])
 
     def test_a_created_table_has_the_sources_types_and_values(self):
         topic = self.capture(
@@ -608,6 +633,113 @@ class Copies(EditionTest):
             self.assertIn('"id":1', self.tool("consume", table, "-c", 1))
 
 
+class Formats(EditionTest):
+    """Types and migrations pass through the registry's formats, and reach a search index."""
+
+    worker_settings = EDITION
+
+    def test_the_advice_for_a_null_array_in_protobuf_keeps_other_nulls(self):
+        registry = {"value.converter.schema.registry.url": self.registry}
+        protobuf = registry | {"value.converter": "ProtobufConverter"}
+        topic = self.capture("tagged", "id int PRIMARY KEY, n int, note text, tags text[]",
+                             "(1, 5, 'a', '{x}'), (2, NULL, NULL, NULL)", protobuf)
+        self.create("tagged", self.postgres_sink(topic, "tagged") | UPSERTS | registry)
+        self.wait_for_status("tagged-source", "FAILED", "value.converter.allow.null.as.empty=true")
+        path = "/connectors/tagged-source/config"
+        self.worker.ask("PUT", path, self.worker.ask("GET", path).json | {"value.converter.allow.null.as.empty": "true"})
+        self.until("the rows arrive", lambda: self.ids("tagged") == [1, 2])
+        self.assertCountEqual(self.postgres_rows("tagged"), [{"id": 1, "n": 5, "note": "a", "tags": ["x"]},
+                                                             {"id": 2, "n": None, "note": None, "tags": []}])
+
+    def test_protobufs_wrappers_arrive_as_their_values(self):
+        registry = {"value.converter.schema.registry.url": self.registry}
+        protobuf = registry | {"value.converter": "ProtobufConverter"}
+        topic = self.capture("wrapped", "id int PRIMARY KEY, n int, note text, day date, seen timestamp",
+                             "(1, 5, 'a', '2024-02-29', '2024-02-29 01:02:03.000004'), (2, NULL, NULL, NULL, NULL)",
+                             protobuf | {"value.converter.wrapper.for.nullables": "true"})
+        for table, converter in (("detected", registry), ("named", protobuf)):
+            self.create(table, self.postgres_sink(topic, table) | UPSERTS | converter)
+            self.until("the rows arrive", lambda: self.ids(table) == [1, 2])  # noqa: B023
+            self.assertCountEqual(self.postgres_rows(table), self.postgres_rows("wrapped", "shop"))
+            self.assertEqual(self.postgres_types(table), self.postgres_types("wrapped", "shop"))
+
+    def test_protobufs_fields_keep_their_numbers_when_columns_are_dropped(self):
+        registry = {"value.converter.schema.registry.url": self.registry}
+        topic = self.capture("paid", "id int PRIMARY KEY, score real, fx numeric, cur text, last text",
+                             "(1, 0.5, 1.25, 'EUR', 'z')", registry | {"value.converter": "ProtobufConverter"})
+        self.create("paid", self.postgres_sink(topic, "paid") | UPSERTS | registry)
+        self.until("the row arrives", lambda: self.ids("paid") == [1])
+        for row, change in ((2, "DROP score, DROP fx, DROP last"), (3, "ADD n int")):
+            self.postgres.run(f"ALTER TABLE paid {change}; INSERT INTO paid (id, cur) VALUES ({row}, 'USD')", "shop")
+            self.until("the row arrives", lambda: row in self.ids("paid"))  # noqa: B023
+        subject = f"/subjects/{topic}-value/versions"
+        self.assertRegex(call(self.registry, "GET", f"{subject}/latest").json["schema"], r"cur = 4\b[^}]* n = 6\b")
+        versions = call(self.registry, "GET", subject).json
+        self.assertLess(self.worker.ask("POST", "/connectors/paid-source/tasks/0/restart").status, 300)
+        self.postgres.run("INSERT INTO paid VALUES (4, 'CHF', 7)", "shop")
+        self.until("the row arrives", lambda: 4 in self.ids("paid"))
+        self.assertEqual(call(self.registry, "GET", subject).json, versions)
+        self.assertCountEqual([(row["cur"], row["n"]) for row in self.postgres_rows("paid")],
+                              [("EUR", None), ("USD", None), ("USD", None), ("CHF", 7)])
+
+    def test_a_polled_table_may_gain_required_columns(self):
+        registry = {"value.converter.schema.registry.url": self.registry}
+        self.postgres.run("CREATE TABLE film (id int PRIMARY KEY, n int); INSERT INTO film VALUES (1, 1)", "shop")
+        copies = ("AvroConverter", "JsonSchemaConverter", "ProtobufConverter")
+        for converter in copies:
+            table = converter.lower()
+            self.tool("topic", "create", f"{table}film")
+            self.create(f"{table}-source", self.polling_source("film") | registry | {"value.converter": converter,
+                                                                                     "topic.prefix": table})
+            self.create(table, self.postgres_sink(f"{table}film", table) | UPSERTS | registry)
+        self.until("the row arrives", lambda: all(self.ids(table) == [1] for table in copies))
+        self.postgres.run("ALTER TABLE film ADD lang text NOT NULL DEFAULT 'en', ALTER n SET NOT NULL;"
+                          "INSERT INTO film VALUES (2, 2, 'de')", "shop")
+        for table in copies:
+            self.until(f"{table} has the new row", lambda: {"id": 2, "n": 2, "lang": "de"} in self.postgres_rows(table))  # noqa: B023
+
+    def test_the_advice_for_a_wider_decimal_in_avro_works(self):
+        registry = {"value.converter.schema.registry.url": self.registry}
+        topic = self.capture("rates", "id int PRIMARY KEY, rate numeric(4,2)", "(1, 2.5)",
+                             registry | {"value.converter": "AvroConverter"})
+        self.create("rates", self.postgres_sink(topic, "rates") | UPSERTS | registry)
+        self.until("the row arrives", lambda: self.ids("rates") == [1])
+        self.postgres.run("ALTER TABLE rates ALTER rate TYPE numeric(8,3); INSERT INTO rates VALUES (2, 12345.678)", "shop")
+        advice = f"schema compatibility {topic}-value --set NONE"
+        self.wait_for_status("rates-source", "FAILED", f"moldau {advice}")
+        self.tool(*advice.split(), "--schema-registry", self.registry)
+        self.worker.ask("POST", "/connectors/rates-source/tasks/0/restart")
+        self.until("the row arrives", lambda: self.ids("rates") == [1, 2])
+        self.assertCountEqual(self.postgres_rows("rates"), self.postgres_rows("rates", "shop"))
+
+    def test_the_status_reports_a_nan_that_becomes_null(self):
+        self.capture("odd", "id int PRIMARY KEY, n numeric(5,2)", "(1, 'NaN')")
+        self.wait_for_status("odd-source", "RUNNING", "public.odd.n holds NaN")
+
+    def test_the_search_sink_gets_dates_times_and_decimals_from_both_sources(self):
+        cluster = self.enterContext(SearchCluster())
+        topic = self.capture(
+            "found",
+            "id int, part int, fx numeric, at time, day date, seen timestamptz, local timestamp, PRIMARY KEY (id, part)",
+            "(1, 2, 1.14285714, '23:59:59.5', '1960-02-29', '2024-01-02 03:04:05.000006Z', '1969-12-31 23:59:59')")
+        self.tool("topic", "create", "found")
+        self.create("found-polling", self.polling_source("found"))
+        for ignores in ("true", "false"):
+            self.create(f"found-{ignores}", {
+                "connector.class": "io.confluent.connect.elasticsearch.ElasticsearchSinkConnector",
+                "connection.url": cluster.url, "topics": f"{topic},found", "schema.ignore": ignores})
+        self.until("the documents arrive", lambda: len(cluster.documents) == 4)
+        for name, document in cluster.documents:
+            self.assertEqual(name, '{"id":1,"part":2}')
+            self.assertEqual(str(document.pop("fx")), "1.14285714")
+            # The SQL source reads a timestamp without a zone in db.timezone.
+            self.assertEqual(document.pop("local").removesuffix("Z"), "1969-12-31T23:59:59")
+            self.assertEqual(document, {"id": 1, "part": 2, "at": "23:59:59.500", "day": "1960-02-29",
+                                        "seen": "2024-01-02T03:04:05.000006Z"})
+        self.assertEqual([[one[name]["type"] for name in ("fx", "at", "day", "seen")] for one in cluster.mappings],
+                         [["double", "keyword", "date", "date"]] * 2)
+
+
 class Operation(EditionTest):
     def test_an_outage_is_waited_out_also_at_the_start(self):
         self.postgres.run("CREATE TABLE late (id int PRIMARY KEY); INSERT INTO late VALUES (1)", "shop")
@@ -679,6 +811,16 @@ class Operation(EditionTest):
 
 
 class Warnings(EditionTest):
+    def test_the_s3_sinks_usual_storage_class_gets_no_warning(self):
+        sink = {"connector.class": "io.confluent.connect.s3.S3SinkConnector", "topics": "t", "s3.bucket.name": "lake",
+                "store.url": f"http://127.0.0.1:{free_port()}", "aws.access.key.id": "a", "aws.secret.access.key": "b",
+                "format.class": "io.confluent.connect.s3.format.json.JsonFormat", "flush.size": 1, "s3.part.retries": 0}
+        storage = {"storage.class": "io.confluent.connect.s3.storage.S3Storage"}
+        usual = self.check(sink | EDITION | storage | {"typo": 1}, "-n", 0)
+        self.assertIn("typo", usual.err)
+        self.assertNotIn("storage.class", usual.err)
+        self.assertIn("storage.class isn't supported", self.check(sink | {"storage.class": "my.Storage"}, "-n", 0).err)
+
     def test_a_mask_that_matches_nothing_warns_or_fails(self):
         self.postgres.run("CREATE TABLE users (id int PRIMARY KEY, email text); INSERT INTO users VALUES (1, 'a@b')",
                           "shop")
