@@ -22,18 +22,24 @@ class cache_budget {
   static constexpr std::size_t store_bytes_max = std::size_t{4} << 30U;
 
   [[nodiscard]] std::size_t uncommitted_bytes_max() const {
-    return std::min(limit_bytes_ / 4 * 3, store_bytes_max / 2);
+    return std::min((limit_bytes_ - filter_bytes_) / 4 * 3, store_bytes_max / 2);
   }
   [[nodiscard]] std::size_t used_bytes() const { return used_bytes_; }
 
  private:
   friend class cached_rows;
+  friend class saved_key_filter;
+
+  /// The filters of saved keys may take an eighth of the budget.
+  [[nodiscard]] std::size_t free_filter_bytes() const { return limit_bytes_ / 8 - filter_bytes_; }
 
   /// Evicts from the caches with the most committed rows, until the limit is kept or nothing more can go.
   void enforce();
 
   std::size_t limit_bytes_;
   std::size_t used_bytes_ = 0;
+  /// A part of `used_bytes_`.
+  std::size_t filter_bytes_ = 0;
   std::vector<cached_rows*> caches_;
 };
 

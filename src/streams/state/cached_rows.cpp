@@ -113,20 +113,27 @@ arena_row& cached_rows::relocate(hash_index::slot& slot, std::size_t value_capac
 void cached_rows::remove(row_ref ref) {
   arena_row& row = arena_[ref];
   MOLDAU_ASSERT(row.change_number == 0);
-  if (row.may_be_saved && !row.is_deleted) uncached_until_ms_ = std::max(uncached_until_ms_, time_of(row.key()));
-  index_.erase(slot_of(ref));
+  const hash_index::slot& slot = slot_of(ref);
+  if (row.may_be_saved && !row.is_deleted) {
+    uncached_until_ms_ = std::max(uncached_until_ms_, time_of(row.key()));
+    saved_keys_.add(slot.hash);
+  }
+  index_.erase(slot);
   if (by_record_key_) by_record_key_->erase(ref);
   arena_.discard(row);
 }
 
 void cached_rows::prefetch_slots(row_ref ref) const {
   const std::string_view key = arena_[ref].key_text();
-  index_.prefetch(hash_index::hash_of(key));
+  const std::uint32_t hash = hash_index::hash_of(key);
+  index_.prefetch(hash);
+  saved_keys_.prefetch(hash);
   if (by_record_key_) by_record_key_->prefetch(key);
 }
 
 bool cached_rows::get(bytes_view key, stored_value& into) {
   const std::uint32_t hash = hash_index::hash_of(as_text(key));
+  saved_keys_.prefetch(hash);
   if (const hash_index::slot* const slot = find(hash, key)) {
     arena_row& row = arena_[slot->value];
     if (row.is_deleted) return false;
@@ -135,10 +142,13 @@ bool cached_rows::get(bytes_view key, stored_value& into) {
     into.timestamp_ms = row.timestamp_ms;
     return true;
   }
-  if (!may_be_uncached(key)) return false;
+  if (!may_be_uncached(key) || !saved_keys_.may_be_saved(hash)) return false;
   if (walks_ > 0) return saved_.get(key, into);
   // `key` may lie in `into`, as when a caller follows a chain of keys.
-  if (!saved_.get(key, loaded_)) return false;
+  if (!saved_.get(key, loaded_)) {
+    if (saved_keys_.note_miss()) settle_memory();
+    return false;
+  }
   assign_value(arena_[insert(hash, key, loaded_.bytes.size())], loaded_.bytes, loaded_.timestamp_ms);
   std::swap(into, loaded_);
   settle_memory();
@@ -252,9 +262,10 @@ void cached_rows::evict_oldest_segment() {
 
 void cached_rows::report_memory() {
   // The sort of the next commit is paid for in advance.
-  const std::size_t bytes =
-      arena_.memory_bytes() + index_.memory_bytes() + (by_record_key_ ? by_record_key_->memory_bytes() : 0) +
-      dirty_.capacity() * sizeof(row_ref) + dirty_.size() * sizeof(sort_entry) + dirty_by_key_.size() * tree_node_bytes;
+  const std::size_t bytes = arena_.memory_bytes() + index_.memory_bytes() +
+                            (by_record_key_ ? by_record_key_->memory_bytes() : 0) +
+                            dirty_.capacity() * sizeof(row_ref) + dirty_.size() * sizeof(sort_entry) +
+                            dirty_by_key_.size() * tree_node_bytes + saved_keys_.memory_bytes();
   budget_->used_bytes_ = budget_->used_bytes_ + bytes - std::exchange(reported_bytes_, bytes);
 }
 

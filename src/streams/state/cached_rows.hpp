@@ -16,6 +16,7 @@
 #include "streams/state/hash_index.hpp"
 #include "streams/state/record_key_index.hpp"
 #include "streams/state/row_arena.hpp"
+#include "streams/state/saved_key_filter.hpp"
 #include "streams/state/storage.hpp"
 
 namespace moldau::streams {
@@ -28,7 +29,8 @@ namespace moldau::streams {
 /// may be fed many times between two saves.
 ///
 /// The cache knows up to which row time it may lack saved rows. Lookups and per-key walks beyond that time don't read
-/// the database; a key-value store doesn't until its first eviction, if it began empty.
+/// the database; a key-value store doesn't until its first eviction, if it began empty. After that, a filter may
+/// answer the lookups of new keys.
 ///
 /// A visitor may read and change the rows. Whether its walk shows those changes is unspecified.
 class cached_rows final : public row_map, public change_source {
@@ -167,6 +169,7 @@ class cached_rows final : public row_map, public change_source {
   time_range times_;
   /// Every saved row with a later time is cached too.
   std::int64_t uncached_until_ms_ = std::numeric_limits<std::int64_t>::max();
+  saved_key_filter saved_keys_{saved_, *budget_};
 
   row_arena arena_;
   hash_index index_;

@@ -2,7 +2,6 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <functional>
 #include <string_view>
 #include <utility>
 #include <vector>
@@ -19,9 +18,8 @@ class hash_index {
     std::uint32_t value = 0;
   };
 
-  [[nodiscard]] static std::uint32_t hash_of(std::string_view key) {
-    return static_cast<std::uint32_t>(std::hash<std::string_view>{}(key)) | 0x8000'0000U;
-  }
+  /// Never 0.
+  [[nodiscard]] static std::uint32_t hash_of(std::string_view key);
 
   /// The slot whose value `matches`, or null. Valid until the next `insert` or `erase`.
   template <typename Matches>

@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "streams/state/rocks_storage.hpp"
+#include "streams/state/rocks_tables.hpp"
 
 /// The state folder of an application: its tasks' databases, their locks, and the memory that they share.
 namespace moldau::streams {
@@ -20,6 +21,8 @@ namespace {
 
 /// Four shards: each must have room for the top-level indexes and filters of the files that fall into it.
 constexpr int cache_shard_bits = 2;
+/// Indexes and filters may keep this share of the cache against blocks of rows, which the row caches hold anyway.
+constexpr double metadata_share = 0.8;
 
 /// Replaces RocksDB's LOG file: on a full disk, the second write to it fails an assertion and aborts the program.
 /// Failures of the database reach the application as statuses.
@@ -30,7 +33,8 @@ class silent_logger final : public rocksdb::Logger {
 };
 
 rocksdb::Options database_options(std::size_t memory_bytes) {
-  const std::shared_ptr<rocksdb::Cache> cache = rocksdb::NewLRUCache(memory_bytes, cache_shard_bits);
+  const std::shared_ptr<rocksdb::Cache> cache =
+      rocksdb::NewLRUCache(memory_bytes, cache_shard_bits, /*strict_capacity_limit=*/false, metadata_share);
   rocksdb::Options out;
   out.create_if_missing = true;
   out.create_missing_column_families = true;
@@ -44,6 +48,9 @@ rocksdb::Options database_options(std::size_t memory_bytes) {
   // Commits arrive as sorted runs over the whole key range; levelled compaction would rewrite a level for every few.
   out.compaction_style = rocksdb::kCompactionStyleUniversal;
   out.level0_file_num_compaction_trigger = sorted_runs_max;
+  // By default, a compaction makes a system call for each block, and each file that is written has a buffer of 1 MiB.
+  out.compaction_readahead_size = std::size_t{32} << 10U;
+  out.writable_file_max_buffer_size = std::size_t{128} << 10U;
   out.max_open_files = 100;
   // With the default of 64 shards, each would hold one or two open files, and lookups would reopen them all the time.
   out.table_cache_numshardbits = 0;
@@ -56,9 +63,11 @@ rocksdb::Options database_options(std::size_t memory_bytes) {
   // In parts: the whole filter of a large file may not fit in the cache, and every lookup would read it again.
   table.index_type = rocksdb::BlockBasedTableOptions::kTwoLevelIndexSearch;
   table.partition_filters = true;
-  table.data_block_index_type = rocksdb::BlockBasedTableOptions::kDataBlockBinaryAndHash;
+  table.enable_index_compression = false;
+  // A lookup decodes half of so many rows. A hash index in each block would cost more to write than it saves.
+  table.block_restart_interval = 8;
   table.filter_policy.reset(rocksdb::NewBloomFilterPolicy(10));
-  out.table_factory.reset(rocksdb::NewBlockBasedTableFactory(table));
+  out.table_factory = make_table_factory(table);
   return out;
 }
 

@@ -26,6 +26,9 @@ constexpr std::size_t single_step_bytes_max = std::size_t{8} << 20U;
 constexpr std::size_t rows_per_step = 65'536;
 /// A whole Bloom filter is built in one step, so larger saves do without it.
 constexpr std::size_t whole_filter_bytes_max = std::size_t{96} << 20U;
+/// For `sorted_runs_max_for_lookups`.
+constexpr std::uint64_t lookups_min = 10'000;
+constexpr std::uint64_t lookups_per_walk_min = 32;
 
 rocksdb::Slice to_slice(bytes_view bytes) {
   return {reinterpret_cast<const char*>(bytes.data()), bytes.size()};
@@ -68,6 +71,7 @@ class rocks_rows final : public row_source {
       : db_(db), family_(family), on_failure_(on_failure) {}
 
   bool get(bytes_view key, stored_value& into) override {
+    ++lookups_;
     const rocksdb::Status status = db_.Get({}, family_, to_slice(key), &found_);
     if (!status.ok()) {
       tell(status);
@@ -80,6 +84,7 @@ class rocks_rows final : public row_source {
     return true;
   }
   void walk(std::optional<bytes_view> from, std::optional<bytes_view> to, const visitor& visit) override {
+    ++walks_;
     // Without a bound, the iterator would skip tombstones up to the next live row, however far that is.
     const std::string behind = to ? std::string(as_text(*to)) + '\0' : std::string();
     const rocksdb::Slice bound(behind);
@@ -103,6 +108,7 @@ class rocks_rows final : public row_source {
             .bytes = property(names::kLiveSstFilesSize) + property(names::kCurSizeAllMemTables)};
   }
   [[nodiscard]] rocksdb::ColumnFamilyHandle* family() const { return family_; }
+  [[nodiscard]] bool is_read_by_lookups() const { return lookups_ > lookups_min + walks_ * lookups_per_walk_min; }
 
  private:
   void tell(const rocksdb::Status& status) const {
@@ -114,6 +120,8 @@ class rocks_rows final : public row_source {
   rocksdb::ColumnFamilyHandle* family_;
   const std::function<void(error)>& on_failure_;
   rocksdb::PinnableSlice found_;
+  std::uint64_t lookups_ = 0;
+  std::uint64_t walks_ = 0;
 };
 
 class rocks_storage final : public task_storage {
@@ -220,6 +228,7 @@ class rocks_storage final : public task_storage {
         : below(db, family, on_failure), above(below, std::move(budget), saved_times) {}
     rocks_rows below;
     cached_rows above;
+    int runs_max = sorted_runs_max;
   };
 
   struct stepwise_save {
@@ -312,15 +321,25 @@ class rocks_storage final : public task_storage {
   void mark_saved() {
     for (const auto& [name, store] : stores_) {
       store->above.mark_saved();
+      if (!merges_late_) adapt_merging(*store);
       if (const auto times = store->above.times()) {
         expiry_->set(store->below.family()->GetID(), {times->suffix_bytes, times->keep_from_ms});
       }
     }
   }
 
+  void adapt_merging(open_store& store) {
+    const int runs_max = store.below.is_read_by_lookups() ? sorted_runs_max_for_lookups : sorted_runs_max;
+    if (std::exchange(store.runs_max, runs_max) == runs_max) return;
+    // Without it the store is only slower.
+    static_cast<void>(
+        db_->SetOptions(store.below.family(), {{"level0_file_num_compaction_trigger", std::to_string(runs_max)}}));
+  }
+
   /// Merging files while much is restored would write the same rows again and again, so there may be more of them then.
   void set_merging(bool late) {
     merges_late_ = late;
+    for (const auto& [name, store] : stores_) store->runs_max = sorted_runs_max;
     const std::unordered_map<std::string, std::string> how{
         {"level0_file_num_compaction_trigger", std::to_string(late ? 30 : sorted_runs_max)},
         {"level0_slowdown_writes_trigger", late ? "60" : "20"},

@@ -18,6 +18,9 @@ namespace moldau::streams {
 
 /// With more sorted runs than this, a store's files are merged. A lookup may have to ask each run's filter.
 inline constexpr int sorted_runs_max = 6;
+/// The same for a store that has many lookups and few walks, which would have to read every run. Its rows are then
+/// rewritten about a third less often.
+inline constexpr int sorted_runs_max_for_lookups = 8;
 
 /// `modified_ms` stands in for `in_sync_ms` of checkpoints that were written without one.
 /// Errors: `damaged_state`, `errc::kafka_storage_error`.

@@ -51,6 +51,7 @@ void rocks_writer::begin_file(rocksdb::ColumnFamilyHandle* family) {
   rocksdb::EnvOptions writing;
   // Otherwise the sync at the file's end would wait for all of it.
   writing.bytes_per_sync = std::uint64_t{4} << 20U;
+  writing.writable_file_max_buffer_size = options.writable_file_max_buffer_size;
   file_.emplace(writing, options, family, /*invalidate_page_cache=*/false);
   status_ = file_->Open(path);
 }

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -63,9 +64,16 @@ class task_storage {
   [[nodiscard]] virtual std::size_t uncommitted_bytes() const = 0;
 };
 
-/// The part of an application's `state_memory_bytes` for the databases' block cache and write buffers.
+/// The part of an application's `state_memory_bytes` for memory that no cache counts: the buffers of saves and
+/// compactions, the indexes and filters that they build, and the gaps that these leave in the heap.
+[[nodiscard]] constexpr std::size_t working_bytes(std::size_t state_memory_bytes) {
+  return std::min(state_memory_bytes / 4, std::size_t{4} << 20U);
+}
+
+/// The part for the databases' block cache and write buffers. It gives way to `working_bytes` first, because the
+/// system's page cache backs it.
 [[nodiscard]] constexpr std::size_t database_bytes(std::size_t state_memory_bytes) {
-  return state_memory_bytes / 4;
+  return std::max(state_memory_bytes / 4 - working_bytes(state_memory_bytes), state_memory_bytes / 16 * 3);
 }
 
 /// Opens the storage of tasks. Any thread.
@@ -78,7 +86,7 @@ class storage_keeper {
                                                      std::function<void(error)> on_failure) = 0;
   /// The part of an application's `state_memory_bytes` that is left for the row caches of all its threads.
   [[nodiscard]] virtual std::size_t cache_bytes(std::size_t state_memory_bytes) const {
-    return state_memory_bytes - database_bytes(state_memory_bytes);
+    return state_memory_bytes - database_bytes(state_memory_bytes) - working_bytes(state_memory_bytes);
   }
   /// Deletes a task's state, if there is any. Errors: as `open`.
   virtual result<void> wipe(task_id task) = 0;

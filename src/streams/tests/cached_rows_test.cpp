@@ -348,6 +348,92 @@ TEST(CachedRows, ReadNoSavedRowsUntilTheFirstEviction) {
   EXPECT_EQ(found.timestamp_ms, 0);
 }
 
+/// A key-value store with a small cache, whose keys are numbers.
+class numbered_store {
+ public:
+  static constexpr std::size_t limit_bytes = 100'000;
+
+  numbered_store() { reopen(); }
+  void reopen() { rows_.emplace(saved, budget); }
+  bool has(int number) {
+    stored_value found;
+    return rows_->get(as_bytes(std::to_string(number)), found);
+  }
+  /// Looks each key up first, as an aggregate does.
+  void add_new(int from, int to) {
+    for (int number = from; number < to; ++number) {
+      ASSERT_FALSE(has(number)) << number;
+      put(number, as_bytes("value"));
+    }
+    save();
+  }
+  void erase(int from, int to) {
+    for (int number = from; number < to; ++number) put(number, {});
+    save();
+  }
+  void expect_keys(int from, int to) {
+    for (int number = from; number < to; ++number) ASSERT_TRUE(has(number)) << number;
+  }
+  /// How many of 1,000 lookups of absent keys read the saved rows.
+  std::size_t reads_for_absent_keys() {
+    const std::size_t before = saved.reads;
+    for (int i = 0; i < 1'000; ++i) EXPECT_FALSE(has(--absent_));
+    return saved.reads - before;
+  }
+
+  counted_rows saved;
+  std::shared_ptr<cache_budget> budget = std::make_shared<cache_budget>(limit_bytes);
+
+ private:
+  void save() {
+    saved.save(*rows_);
+    ASSERT_LE(budget->used_bytes(), limit_bytes);
+  }
+  void put(int number, std::optional<bytes_view> value) {
+    rows_->put(as_bytes(std::to_string(number)), value, 0);
+    if (rows_->uncommitted_bytes() > budget->uncommitted_bytes_max()) save();
+  }
+
+  std::optional<cached_rows> rows_;
+  int absent_ = 0;
+};
+
+TEST(CachedRows, SeldomReadSavedRowsForNewKeysOfAGrowingStore) {
+  numbered_store store;
+  store.add_new(0, 8'000);
+  EXPECT_LT(store.reads_for_absent_keys(), 50);
+  store.expect_keys(0, 8'000);
+}
+
+TEST(CachedRows, LearnTheSavedKeysAfterARestartWhileRowsChange) {
+  numbered_store store;
+  store.add_new(0, 4'000);
+  store.reopen();
+  // Rows are evicted on both sides of the scan's position, which moves only with lookups of absent keys.
+  for (int from = 4'000; from < 6'000; from += 100) {
+    store.add_new(from, from + 50);
+    store.add_new(from + 100'000, from + 100'050);
+    store.expect_keys(0, 4'000);
+  }
+  EXPECT_LT(store.reads_for_absent_keys(), 50);
+  for (int from = 4'000; from < 6'000; from += 100) {
+    store.expect_keys(from, from + 50);
+    store.expect_keys(from + 100'000, from + 100'050);
+  }
+}
+
+TEST(CachedRows, FilterNoKeysWhileTheBudgetIsTooSmallForThem) {
+  numbered_store store;
+  store.add_new(0, 15'000);
+  EXPECT_EQ(store.reads_for_absent_keys(), 1'000);
+  store.expect_keys(0, 15'000);
+  store.erase(3'000, 15'000);
+  store.add_new(20'000, 22'000);
+  EXPECT_LT(store.reads_for_absent_keys(), 50);
+  store.expect_keys(0, 3'000);
+  store.expect_keys(20'000, 22'000);
+}
+
 TEST(CachedRows, CollectGarbageWithoutEvictingRows) {
   counted_rows saved;
   const auto budget = std::make_shared<cache_budget>(100'000'000);

@@ -1,5 +1,6 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
+#include <rocksdb/cache.h>
 #include <rocksdb/db.h>
 #include <rocksdb/filter_policy.h>
 #include <rocksdb/table.h>
@@ -13,6 +14,7 @@
 
 #include "streams/state/changelog_buffer.hpp"
 #include "streams/state/rocks_expiry.hpp"
+#include "streams/state/rocks_tables.hpp"
 #include "streams/state/task_storage.hpp"
 
 namespace moldau::streams {
@@ -291,6 +293,29 @@ TEST_F(RocksStorage, CompactionDropsExpiredRowsAndNoOthers) {
   expiry->set(0, {.suffix_bytes = 12, .keep_from_ms = 10});
   EXPECT_FALSE(survives(row_at(9)));
   EXPECT_TRUE(survives(row_at(10)));
+}
+
+TEST_F(RocksStorage, PinsIndexesAndFiltersInHalfOfTheCacheAtMost) {
+  constexpr std::size_t cache_bytes = 200'000;
+  rocksdb::BlockBasedTableOptions table;
+  table.block_cache = rocksdb::NewLRUCache(cache_bytes, 0);
+  table.cache_index_and_filter_blocks = true;
+  table.filter_policy.reset(rocksdb::NewBloomFilterPolicy(10));
+  rocksdb::Options options;
+  options.create_if_missing = options.fail_if_options_file_error = options.disable_auto_compactions = true;
+  options.compression = rocksdb::kNoCompression;
+  options.table_factory = make_table_factory(table);
+  rocksdb::DB* opened = nullptr;
+  ASSERT_TRUE(rocksdb::DB::Open(options, folder_, &opened).ok());
+  const std::unique_ptr<rocksdb::DB> db(opened);
+  // The files' filters take 150,000 bytes.
+  for (int file = 0; file < 12; ++file) {
+    rocksdb::WriteBatch rows;
+    for (int i = 0; i < 10'000; ++i) ASSERT_TRUE(rows.Put(std::to_string(i), std::string(50, 'v')).ok());
+    ASSERT_TRUE(db->Write({}, &rows).ok() && db->Flush({}).ok());
+  }
+  EXPECT_GT(table.block_cache->GetPinnedUsage(), cache_bytes / 4);
+  EXPECT_LE(table.block_cache->GetPinnedUsage(), cache_bytes / 2);
 }
 
 /// Earlier releases write rows and positions, but not the latest row time.
