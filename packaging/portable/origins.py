@@ -39,8 +39,8 @@ class Debian:
         self.libraries = self.prefix / "lib" / f"{platform.machine()}-linux-gnu"
         self.mariadb_plugins = self.libraries / "libmariadb3" / "plugin"
         self.openssl_modules: tuple[str, ...] = ("legacy.so",)
-        self.compiled_in: tuple[str, ...] = ("libboost1.81-dev", "libcli11-dev", "libhowardhinnant-date-dev",
-                                             "libprotobuf-dev", "libxxhash-dev", "libyaml-cpp-dev", "nlohmann-json3-dev")
+        self.compiled_in: tuple[str, ...] = ("libboost1.81-dev", "libcli11-dev", "libprotobuf-dev", "libxxhash-dev",
+                                             "libyaml-cpp-dev", "nlohmann-json3-dev")
 
     def package(self, name: str) -> Package:
         version = run("dpkg-query", "--show", "--showformat=${Version}\n", name).split()[0]
@@ -65,13 +65,13 @@ class Conda:
         self.mariadb_plugins = self.libraries / "mariadb" / "plugin"
         # The legacy provider is part of its libcrypto.
         self.openssl_modules: tuple[str, ...] = ()
-        self.compiled_in: tuple[str, ...] = ("cli11", "howardhinnant_date", "libboost-headers", "nlohmann_json", "xxhash")
+        self.compiled_in: tuple[str, ...] = ("cli11", "libboost-headers", "nlohmann_json", "xxhash")
         records = (json.loads(path.read_text()) for path in (prefix / "conda-meta").glob("*.json"))
         self.records = {record["name"]: record for record in records}
 
     def package(self, name: str) -> Package:
         record = self.records[name]
-        # toolchain.py has copied them there.
+        # tools/conda/libraries.py has copied them there.
         licences = tuple(sorted(path for path in (self.prefix / "licenses" / name).rglob("*") if path.is_file()))
         if record["license"] == "GPL-3.0-only WITH GCC-exception-3.1":
             licences += (Path("/usr/share/common-licenses/GPL-3"),

@@ -86,6 +86,8 @@ class Release:
 
     def build(self):
         self.require_commit()
+        if not Path("/usr/include/date/ptz.h").exists():
+            install.apt_install("libhowardhinnant-date-dev")
         # An interrupted build goes on where it stopped.
         if not self.source.exists():
             self.source.parent.mkdir(parents=True, exist_ok=True)

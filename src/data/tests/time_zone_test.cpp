@@ -4,10 +4,13 @@
 
 #include <cstdlib>
 #include <ctime>
+#include <filesystem>
 #include <random>
+#include <set>
 #include <string>
 
 #include "data/zone_file.hpp"
+#include "data/zone_rule.hpp"
 
 namespace moldau::data {
 namespace {
@@ -63,6 +66,45 @@ TEST(TimeZone, ReadsZonesFromTheFolderInTzdir) {
   EXPECT_EQ(kolkata.value().offset_text(0), "+05:30");
   ASSERT_FALSE(berlin);
   EXPECT_TRUE(berlin.error().message.contains("folder /usr/share/zoneinfo/Asia")) << berlin.error().message;
+}
+
+TEST(ZoneRule, AgreesWithTheCLibraryOnEveryRuleOfTheDatabase) {
+  std::set<std::string> rules = {"AAA-3:30BBB,J79/24,J263/24", "AAA4BBB3:30:15,59/1:30,300/-3", "AAA-9BBB,J300,J59"};
+  const std::filesystem::path folder = "/usr/share/zoneinfo";
+  for (const auto& entry : std::filesystem::recursive_directory_iterator(folder)) {
+    const auto file = read_zone_file(entry.path().lexically_relative(folder).string());
+    if (file && file->footer.contains(',')) rules.insert(file->footer);
+  }
+  ASSERT_GT(rules.size(), 20U);
+  for (const std::string& text : rules) {
+    const zone_rule rule = zone_rule::parse(text).value();
+    setenv("TZ", text.c_str(), 1);
+    tzset();
+    // Both sides of every half hour in the leap year 2040, and in 2041.
+    for (std::time_t half_hour = 2'208'988'800; half_hour < 2'272'147'200 && !HasFailure(); half_hour += 1800) {
+      for (const std::time_t at : {half_hour - 1, half_hour}) {
+        std::tm local{};
+        localtime_r(&at, &local);
+        EXPECT_EQ(rule.offset_s(at), local.tm_gmtoff) << text << " at " << at;
+      }
+    }
+  }
+  unsetenv("TZ");
+  tzset();
+}
+
+TEST(ZoneRule, SummerTimeCanLastAllYear) {
+  const zone_rule rule = zone_rule::parse("EST5EDT,0/0,J365/25").value();
+  for (std::int64_t at = 2'208'902'400; at < 2'209'075'200; at += 1800) EXPECT_EQ(rule.offset_s(at), -4 * 3600) << at;
+}
+
+TEST(ZoneRule, RefusesMalformedText) {
+  const std::string whole = "<-02>2<-01>,M3.5.0/-1,M10.5.0";
+  EXPECT_TRUE(zone_rule::parse(whole));
+  for (std::size_t size = 0; size < whole.size(); ++size) EXPECT_FALSE(zone_rule::parse(whole.substr(0, size))) << size;
+  for (const char* const text : {"CET-1CEST,M13.5.0,M10.5.0", "CET-1CEST,M3.0.0,M10.5.0", "CET-1CEST,J0,J100",
+                                 "CET-1CEST,1/168,100", "CET-1,1,100", "CETCEST,1,100", "CET-1CEST,1,100,200"})
+    EXPECT_FALSE(zone_rule::parse(text)) << text;
 }
 
 TEST(ZoneFile, RefusesTruncatedFilesAndUnknownTypes) {

@@ -1,38 +1,21 @@
 #include "data/time_zone.hpp"
 
-#include <date/tz.h>
-
-// ptz.h uses this name unqualified, which is ambiguous since C++20 added it to std::chrono.
-namespace Posix {      // NOLINT(readability-identifier-naming)
-using date::hh_mm_ss;  // NOLINT(misc-unused-using-decls)
-}
-
-#include <date/ptz.h>
-
 #include <algorithm>
 #include <charconv>
-#include <chrono>
 #include <cstdio>
 #include <cstdlib>
 #include <optional>
 #include <utility>
 
+#include "data/calendar.hpp"
 #include "data/zone_file.hpp"
+#include "data/zone_rule.hpp"
 
 namespace moldau::data {
 
 namespace {
 
 constexpr std::int64_t zone_day_s = 86'400;
-/// The Gregorian calendar repeats after 400 years, weekdays included.
-constexpr std::int64_t calendar_cycle_s = 146'097 * zone_day_s;
-/// The years -1200 and 2800: no zone lists a transition outside of them.
-constexpr std::int64_t earliest_zone_s = -100'000'000'000;
-constexpr std::int64_t latest_zone_s = 26'000'000'000;
-
-date::sys_seconds zone_instant(std::int64_t utc_s) {
-  return date::sys_seconds(std::chrono::seconds(utc_s));
-}
 
 /// Parses "2", "02:00" or "0200".
 std::optional<std::int64_t> parse_offset_s(std::string_view text) {
@@ -52,35 +35,11 @@ std::optional<std::int64_t> parse_offset_s(std::string_view text) {
   return (std::int64_t{hour} * 60 + minute) * 60;
 }
 
-/// Moves the transitions of a POSIX rule one day later, because the library rejects negative hours (Greenland).
-std::string postpone_transitions(std::string_view rule) {
-  std::string out(rule.substr(0, rule.find(',')));
-  rule.remove_prefix(out.size());
-  while (!rule.empty()) {
-    const std::string_view one = rule.substr(0, rule.find(',', 1));
-    rule.remove_prefix(one.size());
-    const auto slash = one.find('/');
-    const std::string time(slash == std::string_view::npos ? "2" : one.substr(slash + 1));
-    std::size_t used = 0;
-    const int hours = std::stoi(time, &used);
-    out += std::string(one.substr(0, slash)) + "/" + std::to_string(hours + 24) + time.substr(used);
-  }
-  return out;
-}
-
 }  // namespace
 
 struct time_zone::rules {
-  explicit rules(zone_file file) : listed(std::move(file)) {
-    const std::string& footer = listed.footer;
-    if (!footer.contains(',')) return;
-    if (footer.contains("/-")) recurring_shift_s = zone_day_s;
-    recurring.emplace(recurring_shift_s == 0 ? footer : postpone_transitions(footer));
-  }
-
   zone_file listed;
-  std::optional<Posix::time_zone> recurring;
-  std::int64_t recurring_shift_s = 0;
+  std::optional<zone_rule> recurring;
 };
 
 result<time_zone> time_zone::find(std::string_view name) {
@@ -97,24 +56,19 @@ result<time_zone> time_zone::find(std::string_view name) {
   }
   out.name_ = name;
   MOLDAU_TRY_ASSIGN(zone_file file, read_zone_file(out.name_));
-  try {
-    out.rules_ = std::make_shared<const rules>(std::move(file));
-  } catch (const std::exception& refusal) {
-    return fail(errc::invalid_config, "The rule of the time zone " + out.name_ + " can't be read: " + refusal.what());
-  }
+  const std::optional<zone_rule> recurring = zone_rule::parse(file.footer);
+  if (!recurring && file.footer.contains(','))
+    return fail(errc::invalid_config, "The rule of the time zone " + out.name_ + " can't be read: " + file.footer);
+  out.rules_ = std::make_shared<const rules>(rules{.listed = std::move(file), .recurring = recurring});
   return out;
 }
 
 std::int64_t time_zone::offset_s(std::int64_t utc_us) const {
   if (is_fixed()) return fixed_offset_s_;
-  std::int64_t utc_s = std::max(utc_us / 1'000'000 - (utc_us % 1'000'000 < 0 ? 1 : 0), earliest_zone_s);
-  // The library's years end at 32767.
-  if (utc_s > latest_zone_s) utc_s -= ((utc_s - latest_zone_s) / calendar_cycle_s + 1) * calendar_cycle_s;
+  const std::int64_t utc_s = floor_div(utc_us, 1'000'000);
   const auto& transitions_s = rules_->listed.transitions_s;
   const auto next = std::ranges::upper_bound(transitions_s, utc_s);
-  if (rules_->recurring && next == transitions_s.end()) {
-    return rules_->recurring->get_info(zone_instant(utc_s + rules_->recurring_shift_s)).offset.count();
-  }
+  if (rules_->recurring && next == transitions_s.end()) return rules_->recurring->offset_s(utc_s);
   return rules_->listed.offsets_s[static_cast<std::size_t>(next - transitions_s.begin())];
 }
 

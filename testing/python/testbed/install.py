@@ -86,6 +86,10 @@ def apt(package: str, program: str) -> None:
         return
     if os.geteuid() != 0:
         raise SystemExit(f"{program} is missing: install the Debian package {package}")
+    apt_install(package)
+
+
+def apt_install(package: str) -> None:
     with locked("apt-get"):
         run("apt-get", "install", "-y", "--no-install-recommends", package)
 
