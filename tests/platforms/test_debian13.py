@@ -29,31 +29,41 @@ def copy_checkout(to):
 
 class DevUp(Server):
     ready_seconds = BUILD_SECONDS
+    data_folder = "/var/lib/moldau"
 
     def __init__(self, root):
         super().__init__("./dev up", root.parent / "up.log")
         self.root = root
         self.port, self.controller_port = free_ports(2)
 
-    def launch(self):
+    def write_properties(self):
         (self.root / "server.properties").write_text(f"""
             process.roles=broker,controller
             node.id=1
             listeners=PLAINTEXT://127.0.0.1:{self.port},CONTROLLER://127.0.0.1:{self.controller_port}
             controller.listener.names=CONTROLLER
             controller.quorum.bootstrap.servers=127.0.0.1:{self.controller_port}
-            log.dirs=/var/lib/moldau
+            log.dirs={self.data_folder}
             moldau.admin.port=-1
         """)
+        return "/server.properties"
+
+    def launch(self):
         shared = {"root/.cache/ccache": roots.CACHE / "trixie-ccache"}
         environment = {"PATH": roots.PATH, "HOME": "/root", "MOLDAU_JOBS": os.environ.get("MOLDAU_JOBS", "")}
         # The kernel ends apt and the compilers together with the first process of their namespace.
         command = ["unshare", "--pid", "--kill-child",
-                   *roots.command_in(self.root, DEV, "up", "/server.properties", shared=shared)]
+                   *roots.command_in(self.root, DEV, "up", self.write_properties(), shared=shared)]
         return self.spawn(command, env=environment)
 
     def is_ready(self):
         return probes.serves_clients(self.port)
+
+    def has_switched(self):
+        self.check_alive()
+        log = self.log_text()
+        assert "building the other parts failed" not in log, self.log_tail()
+        return "moldau: ready" in log.partition("switching to the optimised broker")[2]
 
 
 class Debian13(unittest.TestCase):
@@ -82,14 +92,8 @@ class Debian13(unittest.TestCase):
         self.assertEqual(self.moldau("consume", "greetings", "-e").splitlines(), [f"hello {codec}" for codec in codecs])
 
     def test_the_optimised_program_takes_over_the_data_and_runs_the_demo(self):
-        def has_switched():
-            self.up.check_alive()
-            log = self.up.log_text()
-            self.assertNotIn("building the other parts failed", log, self.up.log_tail())
-            return "moldau: ready" in log.partition("switching to the optimised broker")[2]
-
         self.moldau("produce", "early", stdin="kept\n")
-        wait_until("the optimised broker is ready", has_switched, BUILD_SECONDS)
+        wait_until("the optimised broker is ready", self.up.has_switched, BUILD_SECONDS)
         self.assertEqual(self.moldau("consume", "early", "-e"), "kept\n")
         done = roots.run_in(self.root, DEV, "moldau", "demo", "--seconds", 10)
         self.assertEqual(done.returncode, 0, done.stdout)

@@ -20,7 +20,7 @@ from testbed.servers import databases
 from tests.platforms import roots
 
 ROOT = Path(__file__).resolve().parents[2]
-TOOLCHAIN = ROOT / "build/portable/toolchain"
+TOOLCHAIN = ROOT / "build/conda/libraries"
 HOME = "opt/a folder"
 MOLDAU = f"/{HOME}/bin/moldau"
 CA_BUNDLES = ("etc/ssl/certs/ca-certificates.crt", "etc/pki/ca-trust/extracted/pem/tls-ca-bundle.pem",

@@ -69,12 +69,12 @@ FUZZ_SECONDS, LONG_FUZZ_SECONDS = 60, 180
 LONG_FUZZ = ("checkpoints", "frame", "groups", "indexes", "metadata", "quorum", "records", "schemas", "segments")
 
 THREADED_SECONDS = 80
-PLATFORMS_ABOUT = "cmake dev packaging pyproject.toml python tests/platforms tools/compile tools/packages"
+PLATFORMS_ABOUT = "cmake dev packaging pyproject.toml python tests/platforms tools/compile tools/conda tools/packages"
 # Each tests/platforms/test_*.py by its part. `packaging` belongs to `./dev release`, and `platforms` to `./dev soak`.
 PLATFORM_SECONDS = {
     "packaging": {"portable": 300, "wheel": 120, "pip": 200, "systemd": 300, "image_runc": 900, "podman": 120,
                   "chart_values": 30},
-    "platforms": {"debian13": 400, "arm64": 1100, "kubernetes": 1000, "kubernetes_rollouts": 1400},
+    "platforms": {"debian13": 400, "without_root": 3000, "arm64": 1100, "kubernetes": 1000, "kubernetes_rollouts": 1400},
 }
 
 CI_SECONDS = 1600

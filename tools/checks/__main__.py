@@ -8,7 +8,7 @@ import threading
 import time
 from pathlib import Path
 
-from . import costs, folders, report, stages
+from . import availability, costs, folders, report, stages
 from .manifest import OPTIMISED, SANITIZED, Test, read_tests
 from .pipeline import Pipeline
 from .schedule import Schedule, State
@@ -25,6 +25,7 @@ def parse_arguments() -> argparse.Namespace:
     parser.add_argument("--preset", help="use this build alone, such as asan, tsan or debug")
     parser.add_argument("--ci", action="store_true", help="also run the slow and interop tests of tests/ci.list")
     parser.add_argument("--lint", action="store_true", help="also run the C++ linters")
+    parser.add_argument("--installed-only", action="store_true", help="leave out the tests whose packages are missing")
     parser.add_argument("--root", type=Path, default=Path(__file__).resolve().parents[2], help=argparse.SUPPRESS)
     instead = parser.add_mutually_exclusive_group()
     instead.add_argument("--list", action="store_true", help="only list the chosen tests")
@@ -65,6 +66,21 @@ def run(arguments: argparse.Namespace, tests: list[Test], began: float) -> int:
     return 130 if is_interrupted else int(any(job.state is State.FAILED for job in schedule.jobs))
 
 
+def run_available(arguments: argparse.Namespace, tests: list[Test], began: float) -> int:
+    unavailable = availability.find_unavailable(tests) if arguments.installed_only else {}
+    available = [test for test in tests if test.label not in unavailable]
+    if unavailable and (not available or os.environ.get("CI") == "true"):
+        reason = "CI=true forbids that" if available else "No test remains"
+        print(f"dev: {availability.describe(unavailable)}\n{reason}.", file=sys.stderr)
+        return 2
+    # A second run would relink binaries under the first one's tests.
+    with folders.locked(arguments.root / "build" / ".tests.lock", "another run of tests", threading.Event()):
+        status = run(arguments, available, began)
+    if unavailable:
+        print(availability.describe(unavailable), flush=True)
+    return status
+
+
 def main() -> int:
     began = time.monotonic()
     arguments = parse_arguments()
@@ -94,9 +110,7 @@ def main() -> int:
     elif arguments.write_costs:
         costs.write(root, tests)
     else:
-        # A second run would relink binaries under the first one's tests.
-        with folders.locked(root / "build" / ".tests.lock", "another run of tests", never):
-            return run(arguments, tests, began)
+        return run_available(arguments, tests, began)
     return 0
 
 

@@ -59,6 +59,9 @@ def choose_compiler(build: Path) -> tuple[str, bool]:
     """The compiler's path, and whether the folder has it already. A folder keeps its compiler unless CXX names another."""
     cached = cached_value(build, "CMAKE_CXX_COMPILER")
     cached = cached and shutil.which(cached)
+    # CMake takes this variable only for a new folder.
+    if os.environ.get("CMAKE_TOOLCHAIN_FILE") and not cached_value(build, "CMAKE_TOOLCHAIN_FILE"):
+        cached = None
     if cached and not os.environ.get("CXX") and (build / "build.ninja").exists():
         return cached, True
     compiler = compilers.check_programs()

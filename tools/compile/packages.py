@@ -5,6 +5,7 @@ A line of a list names a package, or alternatives as in `postgresql-15 | postgre
 
 import os
 import re
+import shutil
 import sys
 from pathlib import Path
 
@@ -15,6 +16,8 @@ LISTS = Path(__file__).resolve().parents[1] / "packages"
 COMPILER_PACKAGES = ("clang-19", "lld-19", "llvm-19")
 BOOST_PACKAGE = "libboost1.81-dev"
 OLDEST_BOOST = 108100
+# The compilers and runtimes of these lists don't fit conda-forge's libraries.
+DEBIAN_TOOLCHAIN_LISTS = ("test_gcc.txt", "test_libcxx.txt", "test_sanitizers.txt")
 SYSTEM_PREFIXES = ("/usr/local", "/usr")
 
 
@@ -27,6 +30,13 @@ def read_list(name: str) -> list[list[str]]:
 def installed_among(names: list[str]) -> set[str]:
     table = output("dpkg-query", "--show", "--showformat=${Package} ${db:Status-Status}\\n", *names)
     return set(re.findall(r"^(\S+) installed$", table, re.MULTILINE))
+
+
+def is_usable(name: str) -> bool:
+    """Whether all packages of this list are installed, and fit the build's toolchain."""
+    if not shutil.which("dpkg-query") or (name in DEBIAN_TOOLCHAIN_LISTS and os.environ.get("MOLDAU_CONDA") == "yes"):
+        return False
+    return all(installed_among(line) for line in read_list(name))
 
 
 def offered_among(names: list[str]) -> set[str]:

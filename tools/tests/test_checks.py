@@ -79,6 +79,14 @@ class Runner(unittest.TestCase):
             self.assertIn(text, output)
         self.assertEqual(["good"], self.runs())
 
+    def test_tests_whose_packages_are_missing_are_left_out_and_named(self) -> None:
+        self.register('fake(setup "echo setup >>runs" SETUP thing PACKAGES test_gcc)', 'fake(good "echo good >>runs")',
+                      'fake(dependant "echo dependant >>runs" REQUIRES thing)')
+        self.assertIn("No test remains", self.check(2, "--installed-only", "dependant", MOLDAU_CONDA="yes"))
+        self.assertIn("CI=true forbids", self.check(2, "--installed-only", MOLDAU_CONDA="yes", CI="true"))
+        self.assertIn("test_gcc.txt: setup, dependant\n", self.check(0, "--installed-only", MOLDAU_CONDA="yes"))
+        self.assertEqual(["good"], self.runs())
+
     def test_a_pass_is_reused_until_an_input_changes(self) -> None:
         self.register('fake(one "echo one >>runs" NEEDS built)')
         self.check(0)

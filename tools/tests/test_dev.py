@@ -129,7 +129,8 @@ if "product" in sys.argv:
         os.mkfifo(root / "home/pipe")
         reading, writing = os.pipe()
         self.up = self.enterContext(subprocess.Popen(
-            [root / "dev", "up", *words], cwd=root / "home", env=os.environ | {"VERDICT": str(reading)},
+            [root / "dev", "up", *words], cwd=root / "home",
+            env=os.environ | {"VERDICT": str(reading), "MOLDAU_CONDA": "no"},
             pass_fds=[reading], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True))
         os.close(reading)
         self.verdict = self.enterContext(os.fdopen(writing, "wb", buffering=0))

@@ -117,6 +117,18 @@ class Compilers(MockSystem):
         (self.bin / "ccache").unlink()
         self.assertEqual(command("")[3:], [f"-DCMAKE_CXX_COMPILER={tested}", "--fresh", "-DCMAKE_CXX_COMPILER_LAUNCHER="])
 
+    def test_a_toolchain_file_starts_a_build_folder_afresh(self):
+        compiler = self.add_clang("clang++-19", 19)
+        build = self.folder / "build/release"
+        build.mkdir(parents=True)
+        cache = f"CMAKE_HOME_DIRECTORY:INTERNAL={self.folder}\nCMAKE_CXX_COMPILER:STRING={compiler}\n"
+        for path in (build / "build.ninja", build / "presets.json", self.folder / "CMakePresets.json"):
+            path.touch()
+        os.environ["CMAKE_TOOLCHAIN_FILE"] = "/conda.cmake"
+        for line, is_fresh in (("", True), ("CMAKE_TOOLCHAIN_FILE:FILEPATH=/conda.cmake\n", False)):
+            (build / "CMakeCache.txt").write_text(cache + line)
+            self.assertEqual("--fresh" in folders.configure_command(self.folder, "release", with_tests=False), is_fresh)
+
 
 class Packages(MockSystem):
     def choose(self, offered, installed=()):
@@ -185,6 +197,65 @@ class WithoutApt(MockSystem):
     def test_an_old_python_is_named(self):
         self.add_program("python3", '[ "$1" = --version ] && echo Python 3.9.2')
         self.assertIn("needs Python 3.11 or later, and python3 is Python 3.9.2", self.up())
+
+
+class Conda(MockSystem):
+    """The real script chooses the toolchain. The installers and the build only say that they ran."""
+
+    def setUp(self):
+        super().setUp()
+        self.checkout = self.folder / "checkout"
+        files = {"tools/conda/programs.sh": "#!/bin/sh\necho programs\n", "tools/conda/libraries.py": "print('libraries')",
+                 "tools/compile/packages.py": "import os; print(os.environ.get('MISSING', ''))",
+                 "tools/compile/__main__.py": "import os; print('build', os.environ['PATH'].count('build/conda'))"}
+        for name, text in files.items():
+            (self.checkout / name).parent.mkdir(parents=True, exist_ok=True)
+            (self.checkout / name).write_text(text)
+            (self.checkout / name).chmod(0o755)
+        shutil.copy(ROOT / "dev", self.checkout)
+        (self.bin / "python3").symlink_to(sys.executable)
+        self.add_program("micromamba")
+        self.add_program("uname", "echo x86_64")
+        self.add_program("id", "echo 1000")
+
+    def add_apt(self):
+        self.add_program("dpkg-query")
+        self.add_program("apt-get", 'case "$*" in *install*) echo apt;; esac')
+
+    def steps(self, **settings):
+        done = subprocess.run([self.checkout / "dev", "build"], env=os.environ | settings, capture_output=True, text=True,
+                              timeout=60, check=False)
+        return " ".join(done.stdout.split()) if done.returncode == 0 else done.stderr
+
+    def test_a_system_without_apt_gets_it_unless_it_has_built_with_its_own_libraries(self):
+        self.assertEqual(self.steps(), "programs libraries build 1")
+        self.assertEqual(self.steps(MOLDAU_CONDA="no"), "build 0")
+        (self.checkout / "build/release").mkdir(parents=True)
+        (self.checkout / "build/release/build.ninja").touch()
+        self.assertEqual(self.steps(), "build 0")
+        self.assertEqual(self.steps(MOLDAU_CONDA="yes"), "programs libraries build 1")
+
+    def test_debian_gets_it_only_for_packages_that_the_user_cannot_install(self):
+        self.add_apt()
+        self.assertEqual(self.steps(), "build 0")
+        self.assertEqual(self.steps(MISSING="cmake"), "programs libraries build 1")
+        self.assertIn("Run: sudo apt-get install", self.steps(MISSING="cmake", MOLDAU_APT="no"))
+        self.add_program("sudo", "exit 1")
+        self.assertEqual(self.steps(MISSING="cmake"), "programs libraries build 1")
+        self.add_program("sudo", '[ "$1" = true ] || exec "$@"')
+        self.assertEqual(self.steps(MISSING="cmake"), "apt build 0")
+
+    def test_a_checkout_keeps_it(self):
+        self.add_apt()
+        self.add_program("id", "echo 0")
+        self.assertEqual(self.steps(MISSING="cmake"), "apt build 0")
+        (self.checkout / "build/conda/programs").mkdir(parents=True)
+        self.assertEqual(self.steps(MISSING="cmake"), "programs libraries build 1")
+
+    def test_a_user_without_root_learns_of_it(self):
+        self.add_apt()
+        (self.bin / "micromamba").unlink()
+        self.assertIn("With micromamba on the PATH", self.steps(MISSING="cmake"))
 
 
 class Libraries(unittest.TestCase):

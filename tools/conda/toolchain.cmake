@@ -1,5 +1,6 @@
-# The preset `portable`: Debian's clang, with the sysroot, libstdc++ and libraries that toolchain.py has installed.
-get_filename_component(toolchain ${CMAKE_CURRENT_LIST_DIR}/../../build/portable/toolchain ABSOLUTE)
+# The sysroot, libstdc++ and libraries that libraries.py has installed: for the preset `portable`, and for every preset
+# in a checkout without apt or root.
+get_filename_component(toolchain ${CMAKE_CURRENT_LIST_DIR}/../../build/conda/libraries ABSOLUTE)
 if(NOT EXISTS ${toolchain}/installed.txt)
   message(FATAL_ERROR "${toolchain} is missing; ./dev package portable installs it")
 endif()
@@ -12,9 +13,9 @@ set(CMAKE_SYSROOT ${toolchain}/x86_64-conda-linux-gnu/sysroot)
 file(GLOB gcc ${toolchain}/lib/gcc/x86_64-conda-linux-gnu/12.*)
 set(MOLDAU_TOOLCHAIN_FLAGS --sysroot=${CMAKE_SYSROOT} --gcc-install-dir=${gcc} -isystem ${toolchain}/include)
 # Before 2.34, glibc has threads and dlopen in separate libraries.
-set(CMAKE_CXX_FLAGS_INIT "--gcc-install-dir=${gcc} -isystem ${toolchain}/include -pthread")
+set(CMAKE_CXX_FLAGS_INIT "\"--gcc-install-dir=${gcc}\" -isystem \"${toolchain}/include\" -pthread")
 foreach(kind EXE MODULE SHARED)
-  set(CMAKE_${kind}_LINKER_FLAGS_INIT "-fuse-ld=lld -L${toolchain}/lib -Wl,-rpath,${toolchain}/lib -ldl")
+  set(CMAKE_${kind}_LINKER_FLAGS_INIT "-fuse-ld=lld \"-L${toolchain}/lib\" \"-Wl,-rpath,${toolchain}/lib\" -ldl")
 endforeach()
 
 # Nothing but programs may come from this machine.
