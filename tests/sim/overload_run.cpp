@@ -60,9 +60,9 @@ class overload_run {
     brokers_.start();
     make_topics();
     if (found_.passed()) overload();
-    if (found_.passed() && stops_node_) stop_node();
-    if (found_.passed() && !stops_node_) recover();
-    if (found_.passed() && !stops_node_) check_records();
+    if (found_.passed()) recover();
+    if (found_.passed()) check_records();
+    if (found_.passed() && stops_node_) stop_overloaded_node();
     return {.found = found_, .acknowledged = quiet_records_, .trace_hash = world_.trace_hash()};
   }
 
@@ -157,7 +157,6 @@ class overload_run {
       const rt::duration begun = world_.now();
       const errc code = co_await operator_.write("quiet", "key", "value", 30'000);
       const auto waited = std::chrono::duration_cast<std::chrono::milliseconds>(world_.now() - begun);
-      if (is_stopping_) break;
       if (code != errc::none || waited > quiet_wait_max) {
         found_.fail(fmt::format("the quiet topic has got {} after {} ms", name(code), waited.count()));
       }
@@ -193,11 +192,16 @@ class overload_run {
     return out;
   }
 
-  void overload() {
+  void begin_overload() {
+    is_flooding_ = true;
     for (std::size_t node = 0; node < overload_nodes; ++node) {
       disk(node).faults().bytes_per_second = bandwidth_;
       operator_.host().spawn(flood(node));
     }
+  }
+
+  void overload() {
+    begin_overload();
     operator_.host().spawn(write_quietly());
     brokers_.set_watcher([this] {
       check_backlogs();
@@ -219,7 +223,10 @@ class overload_run {
     if (count_reporting_nodes() != overload_nodes) found_.fail("not every node reports its overloaded disk");
   }
 
-  void stop_node() {
+  void stop_overloaded_node() {
+    begin_overload();
+    brokers_.live(short_overload_time);
+    if (count_reporting_nodes() != overload_nodes) found_.fail("not every node reports its second overload");
     is_stopping_ = true;
     broker_process& node = brokers_.at(world_.random().below(overload_nodes));
     node.stop();
@@ -254,14 +261,14 @@ class overload_run {
   const bool are_acks_synced_;
   const std::int16_t acks_;
   const std::chrono::seconds overload_time_;
-  /// Whether the run ends with a clean stop under the overload, instead of with a recovery.
+  /// Whether the run ends with a clean stop under a second overload.
   const bool stops_node_;
   /// Bytes a second.
   const std::uint64_t bandwidth_;
   verdict found_;
   broker_group brokers_;
   cluster_operator operator_;
-  bool is_flooding_ = true;
+  bool is_flooding_ = false;
   bool is_stopping_ = false;
   std::size_t ended_writers_ = 0;
   std::array<std::int64_t, overload_nodes> sent_records_{};
