@@ -11,6 +11,7 @@ import stat
 import sys
 import tarfile
 import tempfile
+import tomllib
 import zipfile
 from pathlib import Path
 from typing import NamedTuple
@@ -18,6 +19,7 @@ from typing import NamedTuple
 from binding import binding_files
 
 PACKAGE = Path(__file__).resolve().parents[2] / "python/moldau"
+PROJECT = tomllib.loads((PACKAGE.parents[1] / "pyproject.toml").read_text())["project"]
 PLATFORM_FILE = "share/moldau/platform.json"
 # moldau/__main__.py looks for the program here.
 PROGRAM_FOLDER = "moldau/_program"
@@ -29,11 +31,9 @@ METADATA = """\
 Metadata-Version: 2.1
 Name: moldau
 Version: {version}
-Summary: Kafka Streams on a native engine, and a Kafka broker, schema registry and Connect worker for tests
+Summary: {summary}
 License: Apache-2.0; the bundled libraries have their own licences, in the folder licenses beside this file
-Classifier: Framework :: Pytest
-Classifier: Operating System :: POSIX :: Linux
-Classifier: Typing :: Typed
+{classifiers}
 Requires-Python: >=3.9
 Description-Content-Type: text/plain
 
@@ -46,18 +46,22 @@ Generator: moldau
 Root-Is-Purelib: false
 Tag: {tag}
 """
-ENTRY_POINTS = """\
-[console_scripts]
-moldau = moldau.__main__:main
-
-[pytest11]
-moldau = moldau.pytest_plugin
-"""
 
 
 class File(NamedTuple):
     content: bytes
     is_executable: bool = False
+
+
+def format_metadata(version: str) -> str:
+    classifiers = "\n".join(f"Classifier: {name}" for name in PROJECT["classifiers"])
+    return METADATA.format(version=version, summary=PROJECT["description"], classifiers=classifiers)
+
+
+def format_entry_points() -> str:
+    groups = {"console_scripts": PROJECT["scripts"], **PROJECT["entry-points"]}
+    return "\n".join(f"[{group}]\n" + "".join(f"{name} = {target}\n" for name, target in entries.items())
+                     for group, entries in groups.items())
 
 
 def read_archive(archive: Path) -> dict[str, File]:
@@ -106,8 +110,8 @@ def make_wheel(archive: Path, module: Path, output: Path) -> Path:
     files |= {f"moldau/{name}": File(content, is_executable=True) for name, content in binding.items()}
     files |= {f"{PROGRAM_FOLDER}/{name}": file for name, file in program.items() if not name.startswith(LEFT_OUT)}
     description = {f"licenses/{match[1]}": file for name, file in program.items() if (match := LICENCES.fullmatch(name))}
-    description |= {"METADATA": File(METADATA.format(version=platform["version"]).encode()),
-                    "WHEEL": File(WHEEL.format(tag=tag).encode()), "entry_points.txt": File(ENTRY_POINTS.encode())}
+    description |= {"METADATA": File(format_metadata(platform["version"]).encode()),
+                    "WHEEL": File(WHEEL.format(tag=tag).encode()), "entry_points.txt": File(format_entry_points().encode())}
     files |= {f"{release}.dist-info/{name}": file for name, file in description.items()}
 
     output.mkdir(parents=True, exist_ok=True)
