@@ -11,6 +11,8 @@ from collections.abc import Callable, Mapping
 from pathlib import Path
 from typing import NamedTuple
 
+from tools import pidfd
+
 POLL_SECONDS = 0.1
 GRACE_SECONDS = 3
 LOW_PRIORITY = ["nice", "-n", "19"]
@@ -42,13 +44,13 @@ def terminate(pid: int, exited: int) -> None:
         handles = []
         for child in descendants(pid):
             with contextlib.suppress(ProcessLookupError):
-                handles.append(os.pidfd_open(child))
+                handles.append(pidfd.open_process(child))
                 stack.callback(os.close, handles[-1])
         os.killpg(pid, signal.SIGTERM)
         select.select([exited], [], [], GRACE_SECONDS)
         for handle in handles:
             with contextlib.suppress(ProcessLookupError):
-                signal.pidfd_send_signal(handle, signal.SIGKILL)
+                pidfd.send_signal(handle, signal.SIGKILL)
 
 
 def run(command: list[str], directory: Path, environment: Mapping[str, str], log: Path, stop: threading.Event,
@@ -60,7 +62,7 @@ def run(command: list[str], directory: Path, environment: Mapping[str, str], log
         # A group, not a session: Linux shares the processor evenly between sessions, whatever their nice values.
         process = subprocess.Popen(command, cwd=directory, env=environment, stdin=subprocess.DEVNULL, stdout=output,
                                    stderr=subprocess.STDOUT, process_group=0)
-        exited = os.pidfd_open(process.pid)
+        exited = pidfd.open_process(process.pid)
         partial, timed_out = b"", False
         try:
             while True:

@@ -12,6 +12,7 @@ import threading
 import time
 from pathlib import Path
 
+from tools import pidfd
 from tools.checks.folders import configure_command, locked, prepare_stamps, run_configure
 from tools.compile.progress import Progress, cost, describe_seconds
 
@@ -68,7 +69,7 @@ def run_ninja(build: Path, targets: list[str], label: str, interval: float, stop
 
 def stop_with(process: int, stop: threading.Event) -> None:
     try:
-        select.select([os.pidfd_open(process)], [], [])
+        select.select([pidfd.open_process(process)], [], [])
     except ProcessLookupError:
         pass
     stop.set()

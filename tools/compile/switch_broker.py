@@ -12,6 +12,8 @@ import subprocess
 import sys
 from pathlib import Path
 
+from tools import pidfd
+
 
 def say(text: str) -> None:
     print(f"dev: {text}", file=sys.stderr, flush=True)
@@ -19,7 +21,7 @@ def say(text: str) -> None:
 
 def wait_for_build(build_pipe: int, broker: subprocess.Popen[bytes]) -> bool:
     """Returns False if the build fails, or if the broker ends first."""
-    broker_end = os.pidfd_open(broker.pid)
+    broker_end = pidfd.open_process(broker.pid)
     readable, _, _ = select.select([build_pipe, broker_end], [], [])
     return broker_end not in readable and os.read(build_pipe, 1) != b""
 

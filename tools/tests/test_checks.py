@@ -12,6 +12,8 @@ import tempfile
 import unittest
 from pathlib import Path
 
+from tools import pidfd
+
 ROOT = Path(__file__).resolve().parents[2]
 PROJECT = f"""cmake_minimum_required(VERSION 3.25)
 project(fake LANGUAGES NONE)
@@ -65,7 +67,7 @@ class Runner(unittest.TestCase):
 
     def assert_ends(self, pid: int) -> None:
         try:
-            handle = os.pidfd_open(pid)
+            handle = pidfd.open_process(pid)
         except ProcessLookupError:
             return
         self.addCleanup(os.close, handle)

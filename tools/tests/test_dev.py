@@ -123,7 +123,7 @@ if "product" in sys.argv:
             (root / name).parent.mkdir(parents=True, exist_ok=True)
             (root / name).write_text(text)
         (root / "build/first/first/moldau").chmod(0o755)
-        for name in ("dev", "tools/compile/switch_broker.py"):
+        for name in ("dev", "tools/pidfd.py", "tools/compile/switch_broker.py"):
             shutil.copy(DEV.parent / name, root / name)
         (root / "home").mkdir()
         os.mkfifo(root / "home/pipe")
