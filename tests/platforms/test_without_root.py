@@ -77,4 +77,5 @@ class WithoutRoot(unittest.TestCase):
         self.assertIn("The totals agree", self.dev("moldau", "demo", "--seconds", 10))
 
     def test_the_tests_pass_and_those_that_are_left_out_are_named(self):
-        self.assertRegex(self.dev("test"), r"\d\d\d passed, 0 failed.*\nThese tests are left out(.*\n)+  test_databases.txt: ")
+        self.assertRegex(self.dev("test"),
+                         r"\d\d\d passed, 0 failed.*\nThese tests are left out(.*\n)+  test_databases.txt: ")
