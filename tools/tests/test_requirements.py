@@ -266,8 +266,9 @@ class Libraries(unittest.TestCase):
         (folder / "include/boost/version.hpp").write_text(
             '#define BOOST_VERSION 107400\n#define BOOST_LIB_VERSION "1_74"\n')
         only_there = [f"-DCMAKE_FIND_ROOT_PATH_MODE_{kind}=ONLY" for kind in ("INCLUDE", "LIBRARY", "PACKAGE")]
+        environment = os.environ | {"PKG_CONFIG_LIBDIR": str(folder), "CMAKE_TOOLCHAIN_FILE": ""}
         done = subprocess.run(["cmake", "--preset", "release", "-B", folder / "build", f"-DCMAKE_FIND_ROOT_PATH={folder}",
-                               *only_there], cwd=ROOT, env=os.environ | {"PKG_CONFIG_LIBDIR": str(folder)},
+                               *only_there], cwd=ROOT, env=environment,
                               capture_output=True, text=True, timeout=120, check=False)
         self.assertEqual(done.returncode, 1, done.stderr)
         for name in ("Boost 1.81 or later;", "has Boost 1.74.0", "fmt (CMake package)", "libisal (pkg-config module)",
