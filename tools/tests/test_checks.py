@@ -12,6 +12,8 @@ import tempfile
 import unittest
 from pathlib import Path
 
+from tools import pidfd
+
 ROOT = Path(__file__).resolve().parents[2]
 PROJECT = f"""cmake_minimum_required(VERSION 3.25)
 project(fake LANGUAGES NONE)
@@ -65,7 +67,7 @@ class Runner(unittest.TestCase):
 
     def assert_ends(self, pid: int) -> None:
         try:
-            handle = os.pidfd_open(pid)
+            handle = pidfd.open_process(pid)
         except ProcessLookupError:
             return
         self.addCleanup(os.close, handle)
@@ -77,6 +79,14 @@ class Runner(unittest.TestCase):
         output = self.check(1)
         for text in ("it broke\n", "./dev test --exact bad", "not run, because this failed: bad", "1 passed, 2 failed\n"):
             self.assertIn(text, output)
+        self.assertEqual(["good"], self.runs())
+
+    def test_tests_whose_packages_are_missing_are_left_out_and_named(self) -> None:
+        self.register('fake(setup "echo setup >>runs" SETUP thing PACKAGES test_gcc)', 'fake(good "echo good >>runs")',
+                      'fake(dependant "echo dependant >>runs" REQUIRES thing)')
+        self.assertIn("No test remains", self.check(2, "--installed-only", "dependant", MOLDAU_CONDA="yes"))
+        self.assertIn("CI=true forbids", self.check(2, "--installed-only", MOLDAU_CONDA="yes", CI="true"))
+        self.assertIn("test_gcc.txt: setup, dependant\n", self.check(0, "--installed-only", MOLDAU_CONDA="yes"))
         self.assertEqual(["good"], self.runs())
 
     def test_a_pass_is_reused_until_an_input_changes(self) -> None:

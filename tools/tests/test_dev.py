@@ -123,13 +123,14 @@ if "product" in sys.argv:
             (root / name).parent.mkdir(parents=True, exist_ok=True)
             (root / name).write_text(text)
         (root / "build/first/first/moldau").chmod(0o755)
-        for name in ("dev", "tools/compile/switch_broker.py"):
+        for name in ("dev", "tools/pidfd.py", "tools/compile/switch_broker.py"):
             shutil.copy(DEV.parent / name, root / name)
         (root / "home").mkdir()
         os.mkfifo(root / "home/pipe")
         reading, writing = os.pipe()
         self.up = self.enterContext(subprocess.Popen(
-            [root / "dev", "up", *words], cwd=root / "home", env=os.environ | {"VERDICT": str(reading)},
+            [root / "dev", "up", *words], cwd=root / "home",
+            env=os.environ | {"VERDICT": str(reading), "MOLDAU_CONDA": "no"},
             pass_fds=[reading], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True))
         os.close(reading)
         self.verdict = self.enterContext(os.fdopen(writing, "wb", buffering=0))
