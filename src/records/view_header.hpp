@@ -10,8 +10,8 @@
 #include "moldau/core/record.hpp"
 
 /// A materialized view writes plain JSON, which has no dates, decimals or bytes. A header on each record names the
-/// types: `{"name":"revenue","key":{"day":"date"},"value":{"day":"date","total":"decimal(38,2)"}}`. A list is `[item]`,
-/// and a map `[key, value]`.
+/// types: `{"name":"revenue","key":{"day":"date"},"value":{"day":"date","total":"decimal(38,2)"}}`. json_types.hpp has
+/// their notation.
 namespace moldau::records {
 
 inline constexpr std::string_view view_header_name = "moldau.view";
