@@ -382,6 +382,8 @@ class encoder {
       for (std::size_t i = 0; i < as.branches.size() && !budget_.is_exhausted(); ++i) {
         if (as.branches[i]->kind == kind::null || branch_rank(*as.branches[i], from) != rank) continue;
         auto written = write_branch(as, i, from);
+        // Every branch for decimals that takes the number keeps its meaning.
+        if (written && fitting == 0 && from.kind() == value_kind::decimal && as.branches[i]->scale) return {};
         if (written && ++fitting > 1) return ambiguous_value();
         if (!written && !first_failure) first_failure = std::move(written).error();
       }

@@ -1,8 +1,11 @@
 #include "connect/converters/compatible_schemas.hpp"
 
 #include <algorithm>
+#include <string>
 #include <utility>
+#include <vector>
 
+#include "schema/formats/avro_decimals.hpp"
 #include "schema/formats/exact_values.hpp"
 #include "schema/formats/protobuf_successor.hpp"
 
@@ -17,16 +20,38 @@ result<schema> shape_of_version(moldau::schema::parsed_schema& version,
   return plan.shape;
 }
 
+moldau::schema::avro::decimal_size declared_size(const schema& decimal) {
+  return {detail::parse<std::int32_t>(decimal.parameter("connect.decimal.precision").value_or("")).value_or(0),
+          decimal.scale()};
+}
+
+/// The type of an Avro decimal that also reads the numbers of the `earlier` one.
+schema continue_decimal(const schema& type, const schema& earlier) {
+  namespace avro = moldau::schema::avro;
+  const avro::decimal_size size = declared_size(type);
+  const avro::decimal_size old_size = declared_size(earlier);
+  if (!size.is_valid() || !old_size.is_valid()) return type;
+  const auto branches = earlier.parameter(avro::read_sizes_parameter);
+  if (!branches && size.scale == old_size.scale) return type;
+  if (!branches && size.scale < old_size.scale) return old_size.joined(size).to_schema().optional(type.is_optional());
+  std::string sizes = branches ? std::string(*branches) : old_size.text();
+  if (std::ranges::count(avro::parse_decimal_sizes(sizes), size) == 0) sizes += "," + size.text();
+  return size.to_schema().parameter(avro::written_sizes_parameter, sizes).optional(type.is_optional());
+}
+
 /// Makes the fields optional for which a record of the `earlier` shape may have no value.
-schema relax_fields(const schema& type, const schema& earlier) {
+schema relax_fields(const schema& type, const schema& earlier, bool is_avro) {
+  if (is_avro && type && earlier && type.name() == decimal_name && earlier.name() == decimal_name) {
+    return continue_decimal(type, earlier);
+  }
   if (!type || !earlier || type.type() != earlier.type() || type.type() < schema_type::array) return type;
   schema_parts parts = type.parts();
   const schema_parts old = earlier.parts();
-  parts.items = relax_fields(parts.items, old.items);
+  parts.items = relax_fields(parts.items, old.items, is_avro);
   for (auto& [name, field] : parts.fields) {
     const auto found = std::ranges::find(old.fields, name, &std::pair<std::string, schema>::first);
     const bool is_new = found == old.fields.end();
-    if (!is_new) field = relax_fields(field, found->second);
+    if (!is_new) field = relax_fields(field, found->second, is_avro);
     if (is_new ? !field.default_value() : found->second && found->second.is_optional()) field = field.optional();
   }
   return schema(parts);
@@ -53,7 +78,8 @@ result<std::optional<moldau::schema::definition>> find_compatible_schema(const m
   if (!version) return std::nullopt;
   const auto earlier = shape_of_version(**version, options);
   if (!earlier) return std::nullopt;
-  auto relaxed = moldau::schema::definition_for(own.schema.type, relax_fields(type, *earlier), options);
+  const bool is_avro = own.schema.type == moldau::schema::format::avro;
+  auto relaxed = moldau::schema::definition_for(own.schema.type, relax_fields(type, *earlier, is_avro), options);
   if (!relaxed) return std::nullopt;
   return *std::move(relaxed);
 }

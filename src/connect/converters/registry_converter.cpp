@@ -65,9 +65,9 @@ void add_subject_keys(config_definition& to) {
                 .default_value = "-1",
                 .doc = "With auto.register.schemas=false: write with this schema.",
                 .least = -1});
-  add_flag(
-      to, "keep.schemas.compatible", false,
-      "For values: whether new fields are optional, and Protobuf's fields keep their numbers. True in edition 2027.");
+  add_flag(to, "keep.schemas.compatible", false,
+           "For values: whether new fields are optional, Avro's decimals can change their scale, and Protobuf's fields "
+           "keep their numbers. True in edition 2027.");
   add_flag(to, "normalize.schemas", false, "Whether the registry normalizes the schemas.");
   for (const std::string_view role : {"key", "value"}) {
     config_key& key = to.emplace_back(config_key{.name = fmt::format("{}.subject.name.strategy", role),
@@ -100,6 +100,8 @@ void add_format_keys(config_definition& to, schemas::format type) {
     add_flag(to, "wrapper.for.nullables", false, "Use Protobuf's wrapper messages for nullable fields.");
     add_flag(to, "allow.null.as.empty", false,
              "Write a null as empty, instead of refusing it, in a field that can't hold one, such as a list or a map.");
+    add_flag(to, "mark.null.lists", false,
+             "Write a null list or map as empty, with a mark by which moldau reads it as null. True in edition 2027.");
     add_flag(to, "allow.time.truncation", false,
              "Cut times that are finer than a millisecond, instead of refusing them.");
     add_fixed(to, "wrapper.for.raw.primitives", "true");
@@ -128,7 +130,8 @@ schemas::connect_options read_connect_options(const settings& with) {
           .truncates_times = with.flag("allow.time.truncation"),
           .has_numeric_decimals = detail::equals_without_case(detail::trim(with.text("decimal.format")), "NUMERIC"),
           .has_open_objects = with.flag("object.additional.properties"),
-          .validates_json = with.flag("json.fail.invalid.schema")};
+          .validates_json = with.flag("json.fail.invalid.schema"),
+          .marks_null_lists = with.flag("mark.null.lists")};
 }
 
 /// The subject for the strategies that use the record's name.

@@ -276,6 +276,7 @@ result<named_converter> make_converter(const environment& in, const std::string&
     const std::string key =
         in.connector->kind == abi::plugin_kind::sink ? "wrapper.for.nullables" : "keep.schemas.compatible";
     if (has_key(key)) given.try_emplace(key, "true");
+    if (has_key("mark.null.lists")) given.try_emplace("mark.null.lists", "true");
   }
   const bool has_decimal_format = given.contains("decimal.format");
   // This is the default of JsonConverter, whose place it takes.

@@ -43,7 +43,7 @@ class avro_describer {
         described_type{.shape = plan.shape, .label = std::string(of.short_label()), .aliases = resolved_labels(of)});
     if (of.kind == avro::kind::record) {
       add_fields(plan, out);
-    } else if (of.kind == avro::kind::union_of && !of.is_simple_union()) {
+    } else if (of.kind == avro::kind::union_of && !of.is_simple_union() && plan.kind != connect::value_kind::decimal) {
       add_branches(plan, out);
     } else if (of.items != nullptr) {
       out.kind = plan.kind == connect::value_kind::map ? described_kind::map : described_kind::list;

@@ -37,6 +37,8 @@ struct connect_options {
   bool has_open_objects = true;
   /// `json.fail.invalid.schema`
   bool validates_json = false;
+  /// Protobuf's `mark.null.lists`.
+  bool marks_null_lists = false;
 };
 
 /// For one thread at a time: it caches what it works out for Connect, so its options must stay the same.

@@ -70,6 +70,9 @@ class file {
 [[nodiscard]] std::optional<std::string> print_in_order(const pb::FileDescriptor& of,
                                                         const std::set<std::string>& entries = {});
 
+/// Protobuf can't tell a null list from an empty one. So a message may have the number of each null list in this field,
+/// which no schema declares and other readers skip. The numbers 19,000 to 19,999 can't be those of declared fields.
+inline constexpr int null_list_number = 19'999;
 /// libprotobuf 3.21 refuses a proto3 message with names that differ only in case and underscores, such as _id and id.
 /// Later versions and Confluent's registry accept them. Inside the pool such a field has an alias that contains this
 /// text; nothing outside may see it.

@@ -1,4 +1,5 @@
 #include <fmt/format.h>
+#include <google/protobuf/unknown_field_set.h>
 
 #include <chrono>
 #include <cmath>
@@ -50,7 +51,7 @@ class message_writer {
       }
       result<void> written;
       if (given.is_null()) {
-        written = check_null(field, shape);
+        written = write_null(field, shape, to);
       } else if (shape.name().starts_with(oneof_struct_prefix) && given.kind() == value_kind::structure) {
         written = write_fields(given, to);
       } else {
@@ -63,9 +64,15 @@ class message_writer {
   }
 
   /// Without optional.for.nullables the user has asked for Protobuf's zero values.
-  [[nodiscard]] result<void> check_null(const pb::FieldDescriptor* field, const connect::schema& shape) const {
+  [[nodiscard]] result<void> write_null(const pb::FieldDescriptor* field, const connect::schema& shape,
+                                        pb::Message& to) const {
     if (!shape.is_optional()) return invalid_data("it is required, but null");
     if (field == nullptr || field->has_presence() || !options_.marks_optional) return {};
+    if (options_.marks_null_lists && field->is_repeated()) {
+      to.GetReflection()->MutableUnknownFields(&to)->AddVarint(null_list_number,
+                                                               static_cast<std::uint64_t>(field->number()));
+      return {};
+    }
     return invalid_data(
         "this field can't hold a null in Protobuf. To write it as empty, add "
         "value.converter.allow.null.as.empty=true where value.converter is set");

@@ -205,6 +205,18 @@ class message_planner {
   walk_budget budget_{connect_types_max};
 };
 
+bool is_null_list(const pb::Message& in, const pb::FieldDescriptor& list) {
+  const pb::UnknownFieldSet& unknown = in.GetReflection()->GetUnknownFields(in);
+  for (int i = 0; i < unknown.field_count(); ++i) {
+    const pb::UnknownField& mark = unknown.field(i);
+    if (mark.number() == null_list_number && mark.type() == pb::UnknownField::TYPE_VARINT &&
+        std::cmp_equal(mark.varint(), list.number())) {
+      return true;
+    }
+  }
+  return false;
+}
+
 class message_reader {
  public:
   explicit message_reader(const connect_options& options) : options_(options) {}
@@ -252,6 +264,7 @@ class message_reader {
           plan.field->has_presence() && !plan.field->has_default_value() && !access.HasField(from, plan.field);
       return is_null ? value() : read_single(plan, from, -1);
     }
+    if (access.FieldSize(from, plan.field) == 0 && is_null_list(from, *plan.field)) return value();
     if (plan.shape.type() == schema_type::map) return read_entries(plan, from);
     std::vector<value> items;
     for (int i = 0; i < access.FieldSize(from, plan.field); ++i) {

@@ -8,6 +8,7 @@
 #include "data/json.hpp"
 #include "schema/definitions.hpp"
 #include "schema/formats/avro_connect.hpp"
+#include "schema/formats/avro_decimals.hpp"
 #include "schema/formats/formats.hpp"
 
 namespace moldau::schema {
@@ -50,6 +51,7 @@ class avro_schema_writer {
     const walk_budget::level level(budget_);
     if (budget_.is_exhausted()) return too_complex_for_connect();
     if (shape.type() == schema_type::structure && shape.name() == avro::union_struct_name) return write_union(shape);
+    if (const auto sizes = shape.parameter(avro::written_sizes_parameter)) return write_decimals(shape, *sizes);
     MOLDAU_TRY_ASSIGN(const value plain, write_plain(shape));
     if (!shape.is_optional()) return plain;
     // A field's default belongs to the first branch.
@@ -63,6 +65,27 @@ class avro_schema_writer {
     for (std::size_t i = 0; i < shape.field_count(); ++i) {
       MOLDAU_TRY_ASSIGN(branches.emplace_back(), write(shape.field_type(i).optional(false)));
     }
+    return value::array(branches);
+  }
+
+  result<value> write_decimals(const connect::schema& shape, std::string_view sizes) {
+    std::vector<value> branches;
+    for (const avro::decimal_size& size : avro::parse_decimal_sizes(sizes)) {
+      const connect::schema decimal = size.to_schema();
+      json_members out = {{"type", "bytes"}};
+      if (!branches.empty()) {
+        const std::string name = fmt::format("{}Decimal_{}_{}", avro::added_decimal_prefix, size.precision, size.scale);
+        if (const auto used = begin_named(out, "fixed", name, decimal)) {
+          branches.push_back(*used);
+          continue;
+        }
+        // A digit takes less than 3.4 bits, and the sign takes one.
+        out.emplace_back("size", (size.precision * 34 / 80) + 1);
+      }
+      add_properties(out, decimal);
+      branches.push_back(value::map(out));
+    }
+    if (shape.is_optional()) branches.insert(branches.begin(), value("null"));
     return value::array(branches);
   }
 

@@ -7,6 +7,7 @@
 #include "data/logical_types.hpp"
 #include "schema/definitions.hpp"
 #include "schema/formats/avro_connect.hpp"
+#include "schema/formats/avro_decimals.hpp"
 #include "schema/formats/exact_values.hpp"
 #include "schema/formats/formats.hpp"
 #include "schema/formats/text_budget.hpp"
@@ -62,6 +63,10 @@ class connect_decoder {
       return replaces_null_ ? plan.shape.default_value().value_or(value()) : value();
     }
     if (plan.avro->is_simple_union()) return read(plan.children[index]);
+    if (plan.kind == value_kind::decimal) {
+      MOLDAU_TRY_ASSIGN(const value number, read(plan.children[index]));
+      return rescaled(number, plan.scale);
+    }
     // The struct has a field for each branch but null.
     const std::size_t position = index - (plan.avro->position_of("null").value_or(index) < index ? 1 : 0);
     in_.budget.spend(plan.children.size() / 8);
@@ -195,6 +200,17 @@ void describe_exact_time(const type& of, schema_parts& into) {
   }
 }
 
+decimal_size size_of_decimal(const type& of) {
+  return {static_cast<std::int32_t>(of.precision), of.scale.value_or(-1)};
+}
+
+/// Whether it is a union of avro_decimals.hpp.
+bool is_decimal_union(const type& of) {
+  const auto is_added = [](const type* each) { return each->name.starts_with(added_decimal_prefix); };
+  const auto fits = [](const type* each) { return each->kind == kind::null || size_of_decimal(*each).is_valid(); };
+  return std::ranges::any_of(of.branches, is_added) && std::ranges::all_of(of.branches, fits);
+}
+
 class connect_planner {
  public:
   connect_planner(const connect_options& options, bool is_exact) : options_(options), is_exact_(is_exact) {}
@@ -205,6 +221,7 @@ class connect_planner {
     budget_.spend((of.symbols.size() + of.properties["connect.parameters"].map_size()) / 16);
     if (budget_.is_exhausted()) return too_complex_for_connect();
     if (of.kind == kind::union_of && of.is_simple_union()) return plan_optional(of, field_default);
+    if (is_decimal_union(of)) return plan_decimals(of);
     connect_plan out{.avro = &of};
     if (is_exact_ && of.kind == kind::record && !open_records_.insert(&of).second) return out;
     schema_parts parts{.type = scalar_type(of), .is_optional = is_optional || of.kind == kind::null};
@@ -235,6 +252,21 @@ class connect_planner {
       MOLDAU_TRY_ASSIGN(out.children.emplace_back(), plan(*each, of.branches.size() == 2, field_default));
       if (each->kind != kind::null) out.shape = out.children.back().shape;
     }
+    return out;
+  }
+
+  result<connect_plan> plan_decimals(const type& of) {
+    connect_plan out{.avro = &of, .kind = value_kind::decimal};
+    decimal_size widest;
+    std::string sizes;
+    for (const type* each : of.branches) {
+      MOLDAU_TRY_ASSIGN(out.children.emplace_back(), plan(*each, true));
+      if (each->kind == kind::null) continue;
+      widest = widest.joined(size_of_decimal(*each));
+      sizes += (sizes.empty() ? "" : ",") + size_of_decimal(*each).text();
+    }
+    out.scale = widest.scale;
+    out.shape = widest.to_schema().parameter(read_sizes_parameter, sizes).optional(of.position_of("null").has_value());
     return out;
   }
 
