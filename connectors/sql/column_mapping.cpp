@@ -61,6 +61,9 @@ schema schema_for(const column& of, const mapping_options& options) {
     case column_type::numeric:
       return schema_for_numeric(of, options);
     case column_type::text:
+      if (options.keeps_types && (of.declared == "JSON" || of.declared == "UUID")) {
+        return schema::string().named(of.declared == "JSON" ? "io.debezium.data.Json" : "io.debezium.data.Uuid");
+      }
       if (options.keeps_types &&
           (of.declared == "uuid" || of.declared == "json" || of.declared == "jsonb" || of.declared == "xml")) {
         return schema::string().parameter(data::postgres_type_parameter, of.declared);

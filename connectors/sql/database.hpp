@@ -125,6 +125,8 @@ class database {
   virtual result<void> update_session_zone() { return {}; }
 
   // Reading.
+  /// From now on, queries give each column the type of its meaning, where Java's drivers give another.
+  virtual void read_exact_types() {}
   /// `catalogs` is a LIKE pattern for MariaDB's databases; empty: the connection's own.
   [[nodiscard]] virtual result<std::vector<table_name>> tables(const std::vector<std::string>& types,
                                                                const std::string& catalogs) = 0;
@@ -219,11 +221,18 @@ class database {
   /// The type that the source's column has, where the schema tells it and `type_for` would give a wider one. Otherwise
   /// empty.
   [[nodiscard]] virtual std::string source_type_for(const connect::schema& /*values*/) const { return {}; }
-  /// Changes a numeric column's type, and keeps all else of it. False if the database has no statement for that.
-  virtual result<bool> change_decimal_type(const table_name& /*table*/, const column& /*which*/,
-                                           const std::string& /*type*/) {
+  /// Changes a column of numbers or times to a wider type, and keeps all else of it. False if the database has no
+  /// statement for that.
+  virtual result<bool> widen_column(const table_name& /*table*/, const column& /*which*/, const std::string& /*type*/) {
     return false;
   }
+  /// Whether the three functions below work, so that a column's type may be inferred from text and changed later.
+  [[nodiscard]] virtual bool can_infer_times() const { return false; }
+  /// Notes in the table that the sink has inferred the type of this date or timestamp column.
+  virtual result<void> mark_inferred(const table_name& /*table*/, const std::string& /*name*/) { return {}; }
+  [[nodiscard]] virtual result<std::vector<std::string>> inferred_columns(const table_name& /*of*/) { return {}; }
+  /// Makes such a column one of text, with its values in ISO 8601.
+  virtual result<void> change_to_text(const table_name& /*table*/, const column& /*which*/) { return {}; }
   /// Whether the type of `any_number_type` holds every double too.
   [[nodiscard]] virtual bool has_unbounded_decimals() const { return false; }
   /// Whether an upsert may go by a unique key other than `pk.fields`, as it does with Java's connector.

@@ -7,6 +7,8 @@
 #include "column_fit.hpp"
 #include "common/sql/mariadb_connection.hpp"
 #include "common/sql/times.hpp"
+#include "data/copy_marks.hpp"
+#include "data/logical_types.hpp"
 #include "mariadb_cursor.hpp"
 #include "type_names.hpp"
 #include "value_text.hpp"
@@ -52,7 +54,7 @@ std::string overflow_if(std::string_view marker, const std::string& condition) {
 class mariadb_database final : public database {
  public:
   mariadb_database(mariadb_handle handle, const access& to)
-      : handle_(std::move(handle)), zone_(to.zone), mapping_(to.url) {
+      : handle_(std::move(handle)), zone_(to.zone), mapping_(to.url), exact_mapping_(to.url, true) {
     unsigned long capabilities = 0;
     my().get_info(handle_.get(), MARIADB_CONNECTION_EXTENDED_SERVER_CAPABILITIES, &capabilities);
     takes_arrays_ = (capabilities & (MARIADB_CLIENT_STMT_BULK_OPERATIONS >> 32U)) != 0;
@@ -103,6 +105,7 @@ class mariadb_database final : public database {
   }
   [[nodiscard]] bool mixes_time_types() const override { return zone_.name() == session_zone_.name(); }
 
+  void read_exact_types() override { reads_exact_types_ = true; }
   result<std::vector<table_name>> tables(const std::vector<std::string>& types, const std::string& catalogs) override {
     std::string wanted = "''";
     for (const std::string& one : types) {
@@ -167,8 +170,8 @@ class mariadb_database final : public database {
     }
     // Without a fetch size everything is wanted at once; else rows stay with the server until they are read.
     if (fetch_size == 0 && my().stmt_store_result(prepared.get()) != 0) return statement_error(prepared.get());
-    return open_mariadb_cursor(fetch_size == 0 ? nullptr : handle_.get(), std::move(prepared), mapping_, zone_,
-                               session_zone_);
+    return open_mariadb_cursor(fetch_size == 0 ? nullptr : handle_.get(), std::move(prepared),
+                               reads_exact_types_ ? exact_mapping_ : mapping_, zone_, session_zone_);
   }
   [[nodiscard]] value time_parameter(std::int64_t us, const column& as) const override {
     if (is_infinite(us)) return us > 0 ? "infinity" : "-infinity";
@@ -201,10 +204,14 @@ class mariadb_database final : public database {
   result<std::vector<inexact_column>> inexact_columns(const table_name& of) override;
   result<bool> drop_not_null(const table_name& table, const std::string& name) override;
   [[nodiscard]] std::string source_type_for(const schema& values) const override {
+    if (values.type() == schema_type::boolean) return "BOOLEAN";
+    const bool is_json = data::logical_type_of(values).kind == data::logical_kind::json ||
+                         values.parameter(data::postgres_type_parameter).value_or("").starts_with("json");
+    if (is_json && !values.parameter("masked") && !values.parameter("truncateLength")) return "JSON";
     const std::int32_t digits = decimal_precision(values);
     return digits > 0 && digits <= 65 && values.scale() <= 30 ? decimal_type(digits, values.scale()) : "";
   }
-  result<bool> change_decimal_type(const table_name& table, const column& which, const std::string& type) override;
+  result<bool> widen_column(const table_name& table, const column& which, const std::string& type) override;
   [[nodiscard]] std::string default_literal(const value& fitted, const column& of) const override;
   [[nodiscard]] std::string upsert(const table_name& table, const std::vector<std::string>& keys,
                                    const std::vector<std::string>& others,
@@ -229,6 +236,8 @@ class mariadb_database final : public database {
   time_zone session_zone_;
   bool has_session_zone_ = false;
   mariadb_mapping mapping_;
+  mariadb_mapping exact_mapping_;
+  bool reads_exact_types_ = false;
   /// This one ignores trailing spaces, but MySQL before 8.0.17 has no better one.
   std::string exact_collation_ = "utf8mb4_bin";
   bool has_large_defaults_ = false;
@@ -419,8 +428,7 @@ result<bool> mariadb_database::drop_not_null(const table_name& table, const std:
   return !definition.empty();
 }
 
-result<bool> mariadb_database::change_decimal_type(const table_name& table, const column& which,
-                                                   const std::string& type) {
+result<bool> mariadb_database::widen_column(const table_name& table, const column& which, const std::string& type) {
   MOLDAU_TRY_ASSIGN(const std::string definition, column_definition(table, which.name));
   const std::string old_type = definition.substr(0, definition.find_first_of("( "));
   if (old_type != "decimal" && !old_type.ends_with("int")) return false;

@@ -101,6 +101,40 @@ void set_type(column& to, const MYSQL_FIELD& from, const mariadb_mapping& how) {
   }
 }
 
+/// MariaDB sends JSON and UUID as text, and names them beside it. Client libraries before 3.1.8 don't tell.
+std::string_view extended_type(const MYSQL_FIELD& field, mariadb_field_attr_t which) {
+  static decltype(mariadb_field_attr)* const find =
+      client_library("libmariadb.so.3", "libmariadb3").find("mariadb_field_attr");
+  MARIADB_CONST_STRING text{};
+  return find != nullptr && find(&text, &field, which) == 0 && text.str != nullptr
+             ? std::string_view(text.str, text.length)
+             : std::string_view();
+}
+
+/// Corrects the types of `set_type` that lose a value's meaning, or can't hold all values.
+void set_exact_type(column& to, const MYSQL_FIELD& from) {
+  const bool is_unsigned = (from.flags & UNSIGNED_FLAG) != 0;
+  // A counter doesn't reach 2^63, and converters and targets want an integer as a key.
+  const bool is_counter = (from.flags & AUTO_INCREMENT_FLAG) != 0;
+  if ((from.type == MYSQL_TYPE_LONGLONG && is_unsigned && !is_counter) || to.bits == 64) {
+    to.type = column_type::numeric;
+    to.precision = 20;
+  } else if (to.bits > 0) {
+    to.type = to.bits == 1 ? column_type::boolean : column_type::int64;
+  } else if (from.type == MYSQL_TYPE_TINY && is_unsigned) {
+    to.type = column_type::int16;
+  } else if (from.type == MYSQL_TYPE_SHORT && is_unsigned) {
+    to.type = column_type::int32;
+  } else if (from.type == MYSQL_TYPE_YEAR && to.type == column_type::int16) {
+    to.type = column_type::int32;
+  } else if (from.type == MYSQL_TYPE_JSON || extended_type(from, MARIADB_FIELD_ATTR_FORMAT_NAME) == "json") {
+    to.type = column_type::text;
+    to.declared = "JSON";
+  } else if (extended_type(from, MARIADB_FIELD_ATTR_DATA_TYPE_NAME) == "uuid") {
+    to.declared = "UUID";
+  }
+}
+
 std::int64_t microseconds_of(const MYSQL_TIME& from) {
   const std::int64_t out = ((from.day * 24LL + from.hour) * 60 + from.minute) * 60'000'000LL +
                            from.second * 1'000'000LL + static_cast<std::int64_t>(from.second_part);
@@ -265,6 +299,7 @@ class mariadb_cursor final : public cursor {
       case column_type::float64:
         return value(from.number);
       case column_type::numeric: {
+        if (of.bits > 0) return parse_decimal(std::to_string(static_cast<std::uint64_t>(number)));
         MOLDAU_TRY_ASSIGN(const std::string_view digits, text(index));
         return parse_decimal(digits, of.scale);
       }
@@ -323,6 +358,7 @@ std::vector<column> mariadb_columns(MYSQL_STMT* of, const mariadb_mapping& how) 
   for (unsigned int i = 0; i < my().stmt_field_count(of); ++i) {
     column one{.name = std::string(fields[i].name, fields[i].name_length)};
     set_type(one, fields[i], how);
+    if (how.is_exact) set_exact_type(one, fields[i]);
     one.is_nullable = (fields[i].flags & NOT_NULL_FLAG) == 0;
     one.is_in_key = (fields[i].flags & PRI_KEY_FLAG) != 0;
     one.is_generated = (fields[i].flags & AUTO_INCREMENT_FLAG) != 0;

@@ -8,14 +8,17 @@ namespace moldau::connectors::sql {
 
 /// The URL's choices for reading values.
 struct mariadb_mapping {
-  explicit mariadb_mapping(const database_url& url)
+  /// `wants_exact_types` is `database::read_exact_types`. The URL's own choices win.
+  explicit mariadb_mapping(const database_url& url, bool wants_exact_types = false)
       : is_mysql(url.is_mysql),
-        has_tiny_booleans(!url.is_mysql && url.parameter("tinyInt1isBit") != "false"),
-        has_years_as_dates(url.parameter("yearIsDateType") != "false"),
+        is_exact(wants_exact_types),
+        has_tiny_booleans((!url.is_mysql || is_exact) && url.parameter("tinyInt1isBit") != "false"),
+        has_years_as_dates(url.parameter("yearIsDateType", is_exact ? "false" : "true") != "false"),
         zero_dates(url.parameter("zeroDateTimeBehavior")) {}
 
   /// `jdbc:mysql:`: Java's two drivers differ in small integers.
   bool is_mysql;
+  bool is_exact;
   bool has_tiny_booleans;
   bool has_years_as_dates;
   std::string zero_dates;

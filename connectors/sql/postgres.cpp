@@ -20,6 +20,7 @@ using namespace connect;  // NOLINT(google-build-using-namespace)
 
 /// Rows that are sent before their answers are read: these then fit into the sockets' buffers.
 constexpr std::size_t pipeline_rows = 500;
+constexpr std::string_view inferred_column_comment = "moldau inferred this type from text, and may change it to text";
 
 /// Parameters as libpq takes them: text, but bytes as they are. Serves one row after the other with the same memory.
 class postgres_parameters {
@@ -72,6 +73,7 @@ class postgres_database final : public database {
   postgres_database(postgres_connection connection, const access& to);
 
   [[nodiscard]] const time_zone& zone() const override { return zone_; }
+  void read_exact_types() override { reads_exact_types_ = true; }
   result<std::vector<table_name>> tables(const std::vector<std::string>& types, const std::string&) override;
   result<std::vector<column>> columns(const table_name& of) override;
   result<std::vector<std::vector<std::string>>> unique_keys(const table_name& of) override;
@@ -125,10 +127,27 @@ class postgres_database final : public database {
     MOLDAU_TRY(run("ALTER TABLE " + quoted(table) + " ALTER " + quoted(std::string_view(name)) + " DROP NOT NULL"));
     return true;
   }
-  result<bool> change_decimal_type(const table_name& table, const column& which, const std::string& type) override {
+  result<bool> widen_column(const table_name& table, const column& which, const std::string& type) override {
     MOLDAU_TRY(
         run("ALTER TABLE " + quoted(table) + " ALTER " + quoted(std::string_view(which.name)) + " TYPE " + type));
     return true;
+  }
+  [[nodiscard]] bool can_infer_times() const override { return true; }
+  result<void> mark_inferred(const table_name& table, const std::string& name) override {
+    return run("COMMENT ON COLUMN " + quoted(table) + "." + quoted(std::string_view(name)) + " IS '" +
+               std::string(inferred_column_comment) + "'");
+  }
+  result<std::vector<std::string>> inferred_columns(const table_name& of) override {
+    return query_texts(
+        "SELECT attname FROM pg_attribute WHERE attrelid = to_regclass($1) AND col_description(attrelid, attnum) = $2",
+        {value(quoted(of)), value(inferred_column_comment)});
+  }
+  result<void> change_to_text(const table_name& table, const column& which) override {
+    const std::string name = quoted(std::string_view(which.name));
+    const std::string text = which.has_zone ? "(to_json(" + name + " AT TIME ZONE 'UTC') #>> '{}') || 'Z'"
+                                            : "to_json(" + name + ") #>> '{}'";
+    MOLDAU_TRY(run("ALTER TABLE " + quoted(table) + " ALTER " + name + " TYPE text USING " + text));
+    return run("COMMENT ON COLUMN " + quoted(table) + "." + name + " IS NULL");
   }
   [[nodiscard]] bool has_unbounded_decimals() const override { return true; }
   [[nodiscard]] bool upserts_by_any_key() const override { return false; }
@@ -201,6 +220,7 @@ class postgres_database final : public database {
   postgres_connection connection_;
   time_zone zone_;
   bool has_search_path_;
+  bool reads_exact_types_ = false;
   std::string begin_text_;
   std::map<Oid, known_type> types_;
 };
@@ -392,6 +412,7 @@ result<std::vector<column>> postgres_database::columns_of(const postgres_result&
     const int dimensions = is_stored ? connect::detail::parse<int>(text(got, found->second, 2)).value_or(0) : 0;
     MOLDAU_TRY_ASSIGN(column one, describe(pq().fname(from.get(), i), pq().ftype(from.get(), i),
                                            pq().fmod(from.get(), i), dimensions));
+    if (reads_exact_types_) set_exact_postgres_type(one);
     one.is_nullable = !is_stored || text(got, found->second, 1) != "t";
     out.push_back(std::move(one));
   }
@@ -567,7 +588,7 @@ std::string postgres_database::source_type_for(const schema& values) const {
   static constexpr std::string_view built_in[] = {
       "uuid",      "json",      "jsonb",    "xml",     "interval",  "inet",      "cidr",     "macaddr", "macaddr8",
       "int4range", "int8range", "numrange", "tsrange", "tstzrange", "daterange", "tsvector", "tsquery", "varbit",
-      "point",     "line",      "lseg",     "box",     "path",      "polygon",   "circle",   "pg_lsn"};
+      "point",     "line",      "lseg",     "box",     "path",      "polygon",   "circle",   "pg_lsn",  "timetz"};
   if (values.type() == schema_type::array) {
     const std::string item = values.items() ? source_type_for(values.items()) : "";
     return item.empty() || item.ends_with("[]") || item == "box" ? "" : item + "[]";
@@ -575,6 +596,7 @@ std::string postgres_database::source_type_for(const schema& values) const {
   if (const std::int32_t digits = decimal_precision(values); digits > 0 && digits <= 1000)
     return decimal_type(digits, values.scale());
   if (values.parameter("masked") || values.parameter("truncateLength")) return {};
+  if (values.name() == timestamp_name && values.parameter(data::utc_parameter) == "true") return "TIMESTAMPTZ";
   if (values.name() == "io.debezium.time.MicroDuration") return "interval";
   if (values.type() != schema_type::string) return {};
   if (values.name() == "io.debezium.time.Interval") return "interval";

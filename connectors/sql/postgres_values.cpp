@@ -76,6 +76,13 @@ value bits_value(std::string_view text, column_type as) {
   return value::bytes(as_bytes(out));
 }
 
+/// "-$1,200.50" becomes "-1200.50".
+std::string plain_amount(std::string_view money) {
+  std::string out(money);
+  std::erase_if(out, [](char one) { return one == '$' || one == ','; });
+  return out;
+}
+
 /// A value from PostgreSQL's text.
 result<value> read_scalar(std::string_view text, const column& of, const time_zone& zone) {
   const auto refuse = [&] {
@@ -102,17 +109,13 @@ result<value> read_scalar(std::string_view text, const column& of, const time_zo
       return number(float());
     case column_type::float64:
       if (of.declared == "money") {
-        std::string plain;
-        for (const char one : text) {
-          if (one != '$' && one != ',') plain.push_back(one);
-        }
-        const auto amount = same_float<double>(plain);
+        const auto amount = same_float<double>(plain_amount(text));
         if (!amount) return refuse();
         return value(*amount);
       }
       return number(double());
     case column_type::numeric: {
-      auto parsed = parse_decimal(text, of.scale);
+      auto parsed = of.is_java_numeric ? parse_decimal(text, of.scale) : parse_decimal(plain_amount(text), of.scale);
       if (!parsed) return refuse();
       return parsed;
     }
@@ -285,6 +288,17 @@ column postgres_column(std::string_view name, std::string_view type, std::string
     out.scale = (((modifier - 4) & 0x7ff) ^ 0x400) - 0x400;
   }
   return out;
+}
+
+void set_exact_postgres_type(column& to) {
+  if (to.declared == "money") {
+    to.type = column_type::numeric;
+  } else if (to.declared == "timetz") {
+    to.type = column_type::unsupported;
+  } else if (to.declared == "bit" && to.type != column_type::boolean) {
+    to.type = column_type::unsupported;
+    to.declared = "varbit";
+  }
 }
 
 result<value> read_postgres(std::string_view text, const column& of, const time_zone& zone) {

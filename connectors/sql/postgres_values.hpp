@@ -10,6 +10,8 @@ namespace moldau::connectors::sql {
 
 /// `type` and `kind` are pg_type's typname and typtype, `modifier` is the column's atttypmod.
 [[nodiscard]] column postgres_column(std::string_view name, std::string_view type, std::string_view kind, int modifier);
+/// For `database::read_exact_types`: money becomes a decimal, and bits and times with a zone stay text.
+void set_exact_postgres_type(column& to);
 
 /// Parses a value or an array. Errors: `row_refused` if Connect's type for the column can't hold it.
 [[nodiscard]] result<connect::value> read_postgres(std::string_view text, const column& of, const time_zone& zone);

@@ -72,6 +72,10 @@ bool would_repeat_row(const record& one, const sink_options& options) {
   return options.appends() && std::ranges::count(one.headers, data::resent_header, &header::name) > 0;
 }
 
+bool is_outside_day(const value& us) {
+  return us.integer() < 0 || us.integer() > us_per_day;
+}
+
 }  // namespace
 
 bool upserts_null_key(const record& one, const sink_options& options) {
@@ -121,7 +125,24 @@ result<record_layout> record_layout::of(const record& one, const sink_options& o
     parts.default_value = field.type.default_value();
     field.type = schema(parts);
   }
+  if (options.keeps_types) out.note_values(one);
   return out;
+}
+
+void record_layout::note_values(const record& one) {
+  // A document of MongoDB has dates of its own, so its texts are texts.
+  const bool is_document = one.value.find("_id") != nullptr;
+  for (std::size_t i = 0; i < fields_.size(); ++i) {
+    layout_field& field = fields_[i];
+    if (field.is_key || field.is_timestamp || field.is_unavailable || !field.type) continue;
+    if (field.from == layout_field::origin::map_entry && field.is_json_member) {
+      field.json = part_at(one.value, field.index);
+      field.may_be_time = !is_document && field.type.name().empty();
+    } else if (field.from == layout_field::origin::value_field && field.type.name() == "io.debezium.time.MicroTime") {
+      field.is_long_time = is_outside_day(part_at(one.value, field.index));
+      if (!field.is_long_time) time_fields_.push_back(i);
+    }
+  }
 }
 
 result<void> record_layout::add_keys(const record& one, const sink_options& options) {
@@ -186,7 +207,9 @@ result<void> record_layout::add_values(const record& one, const sink_options& op
   if (is_structure(one.value)) {
     const schema& type = one.value.type();
     for (std::size_t i = 0; i < type.field_count(); ++i) {
-      add(type.field_name(i), type.field_type(i), origin::value_field, i);
+      const bool is_unknown =
+          one.value.items()[i].is_null() && type.field_type(i).parameter(data::unknown_type_parameter);
+      add(type.field_name(i), is_unknown ? schema() : type.field_type(i), origin::value_field, i);
     }
   } else if (one.value.kind() == value_kind::map) {
     for (std::size_t i = 0; i < one.value.map_size(); ++i) {
@@ -228,6 +251,9 @@ bool record_layout::fits(const record& one, const sink_options& options) const {
   if (!value_type_ && !is_delete_) return false;
   if (one.key.type() != key_structure_ || one.value.type() != value_structure_) return false;
   if (one.key_schema != key_type_ || one.value_schema != value_type_) return false;
+  for (const std::size_t index : time_fields_) {
+    if (is_outside_day(part_at(one.value, fields_[index].index))) return false;
+  }
   return options.mode == insert_mode::insert || std::ranges::all_of(fields_, [&](const layout_field& field) {
            return holds_placeholder(one, field, options) == field.is_unavailable &&
                   (!field.is_nullable_key || part_at(one.key, field.index).is_null() == field.is_null_key);

@@ -32,6 +32,12 @@ struct layout_field {
   bool is_null_key = false;
   /// A member of JSON without a schema, whose text may be bytes in base64.
   bool is_json_member = false;
+  /// With `moldau.typed.values`, the value of such a member outside the key.
+  connect::value json = {};
+  /// That value may be a date or a timestamp that JSON could write only as text.
+  bool may_be_time = false;
+  /// The record holds a time outside the day here, as MySQL's TIME may.
+  bool is_long_time = false;
 };
 
 /// Whether the record upserts a view's row whose key has a null. No index finds that row, so it must be deleted first.
@@ -60,6 +66,8 @@ class record_layout {
  private:
   result<void> add_keys(const connect::record& one, const sink_options& options);
   result<void> add_values(const connect::record& one, const sink_options& options);
+  /// Notes the values on which a column's type depends.
+  void note_values(const connect::record& one);
 
   connect::schema key_type_;
   connect::schema value_type_;
@@ -73,6 +81,8 @@ class record_layout {
   connect::schema key_structure_;
   connect::schema value_structure_;
   std::vector<layout_field> fields_;
+  /// With `moldau.typed.values`, the indexes of the fields for which a later record may hold such a time.
+  std::vector<std::size_t> time_fields_;
 };
 
 }  // namespace moldau::connectors::sql

@@ -123,6 +123,7 @@ result<void> sql_source_task::connect_and_prepare() {
   if (!database_) {
     MOLDAU_TRY_ASSIGN(database_, open_patiently(*access_, settings_, *context_));
     was_connected_ = true;
+    if (settings_.flag(data::opt_in::typed_values)) database_->read_exact_types();
     const result<std::string> unmatched = check_exclusions(*database_, settings_);
     if (!unmatched) return std::unexpected(unmatched.error());
     task_note(*context_).warn("excluded tables", *unmatched);

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "column_fit.hpp"
+#include "column_widening.hpp"
 #include "common/assert.hpp"
 #include "common/padded_number.hpp"
 #include "data/base64.hpp"
@@ -111,11 +112,28 @@ schema new_column_schema(const database& to, const schema& type, const sink_opti
   return schema(parts);
 }
 
+/// The type of the source's column, if `database::type_for` gives another. Otherwise empty.
+std::string source_column_type(const database& to, const layout_field& field) {
+  return to.source_type_for(field.is_long_time ? schema::int64().named("io.debezium.time.MicroDuration") : field.type);
+}
+
+/// Whether the field is a text without a schema that gets a column of dates or timestamps.
+bool gets_inferred_time(const database& to, const layout_field& field) {
+  return to.can_infer_times() && field.may_be_time && infer_time_type(field.json);
+}
+
+/// The field as its new column needs it. Fields of maps say nothing about other records, so any of them may be null.
+layout_field described_field(const database& to, layout_field field) {
+  if (gets_inferred_time(to, field)) field.type = infer_time_type(field.json);
+  if (field.type && field.from == layout_field::origin::map_entry) field.type = field.type.optional();
+  return field;
+}
+
 /// Describes the column that will be made for a field, as far as `database::fit` needs it.
 column planned_column(const database& to, const layout_field& field, const sink_options& options) {
   schema type = new_column_schema(to, field.type, options);
   column out{.name = field.name, .type = column_type::text, .declared = to.type_for(type, false)};
-  if (options.keeps_types && to.source_type_for(field.type) == "interval") {
+  if (options.keeps_types && source_column_type(to, field) == "interval") {
     return {.name = field.name, .declared = "interval"};
   }
   if (out.declared.ends_with("[]")) {
@@ -158,47 +176,6 @@ bool may_have_stand_in_default(const connect::schema& type) {
   if (!type.name().starts_with("io.debezium.time.") || type.name().ends_with("Duration")) return false;
   if (given.kind() != connect::value_kind::string) return given.integer() == 0;
   return given.text().starts_with("1970-01-01") || given.text().starts_with("00:00:00");
-}
-
-/// The most digits of an integer column; 0 for other columns.
-std::int32_t integer_digits(column_type type) {
-  switch (type) {
-    case column_type::int8:
-      return 3;
-    case column_type::int16:
-      return 5;
-    case column_type::int32:
-      return 10;
-    case column_type::int64:
-      return 19;
-    default:
-      return 0;
-  }
-}
-
-/// The type that holds the numbers of both the column and the field. Empty if the column does, or there is none.
-std::string wider_number_type(const database& to, const column& into, const layout_field& from) {
-  using origin = layout_field::origin;
-  const schema& field = from.type;
-  const bool is_integer = integer_digits(into.type) > 0;
-  if (is_integer && field.name().empty()) {
-    // Without a schema, every whole number is an int64.
-    if (from.is_json_member || (from.from != origin::value_field && from.from != origin::key_field)) return {};
-    // Sources send a TINYINT as an int16, so that type proves no change.
-    const bool is_wider = (field.type() == schema_type::int64 && into.type < column_type::int64) ||
-                          (field.type() == schema_type::int32 && into.type < column_type::int32);
-    return is_wider ? to.type_for(field, false) : "";
-  }
-  const std::int32_t precision = decimal_precision(field);
-  // Avro needs a precision, and converters write 64 for a decimal without one.
-  if (precision == 0 || precision == 64) return {};
-  if (is_integer ? field.scale() <= 0 : into.type != column_type::numeric || into.precision == 0) return {};
-  const std::int32_t old_digits = is_integer ? integer_digits(into.type) : into.precision;
-  const std::int32_t old_scale = is_integer ? 0 : into.scale;
-  const std::int32_t scale = std::max(old_scale, field.scale());
-  const std::int32_t digits = std::max(old_digits - old_scale, precision - field.scale()) + scale;
-  if (digits == old_digits) return {};
-  return to.source_type_for(schema::decimal(scale).parameter("connect.decimal.precision", std::to_string(digits)));
 }
 
 /// Nothing for other values than texts and whole numbers, whose forms may differ without a change of their meaning.
@@ -258,6 +235,7 @@ result<void> target_table::look(database& to) {
   unique_keys_.reset();
   inexact_columns_.reset();
   defaulted_columns_.reset();
+  inferred_columns_.reset();
   return {};
 }
 
@@ -305,7 +283,7 @@ result<std::string> target_table::column_text(const database& to, const layout_f
   if (type.empty()) {
     return bad_data("The field " + field.name + " has a type for which " + name_.full() + " can't have a column");
   }
-  if (const std::string own = options.keeps_types ? to.source_type_for(field.type) : ""; !own.empty()) type = own;
+  if (const std::string own = options.keeps_types ? source_column_type(to, field) : ""; !own.empty()) type = own;
   const bool may_become_long =
       field.type.type() == schema_type::float64 && options.keeps_types && to.has_unbounded_decimals();
   if (field.is_inferred && (field.type.type() == schema_type::int64 || may_become_long) && field.type.name().empty()) {
@@ -325,10 +303,7 @@ result<void> target_table::create(database& to, const record_layout& layout, con
   for (const layout_field& one : layout.fields()) {
     if (!one.type && one.is_key) return bad_data("The key field " + one.name + " is null");
     if (!one.type) continue;
-    // Fields of maps say nothing about other records, so any of them may be null.
-    layout_field described = one;
-    if (one.from == layout_field::origin::map_entry) described.type = one.type.optional();
-    MOLDAU_TRY_ASSIGN(const std::string text, column_text(to, described, options));
+    MOLDAU_TRY_ASSIGN(const std::string text, column_text(to, described_field(to, one), options));
     columns += (columns.empty() ? "" : ", ") + text;
     if (one.is_key) keys += (keys.empty() ? "" : ",") + new_column(to, one, options);
   }
@@ -355,6 +330,9 @@ result<void> target_table::create(database& to, const record_layout& layout, con
   }
   is_created_ = made.has_value();
   if (made && has_nullable_key) MOLDAU_TRY(to.log_whole_rows(name_));
+  for (const layout_field& one : layout.fields()) {
+    if (made) MOLDAU_TRY(mark_if_inferred(to, one, options));
+  }
   MOLDAU_TRY(look(to));
   // Another task may have been quicker.
   return columns_->empty() ? made : result<void>();
@@ -363,8 +341,7 @@ result<void> target_table::create(database& to, const record_layout& layout, con
 result<void> target_table::extend(database& to, const std::vector<const layout_field*>& missing,
                                   const sink_options& options) {
   for (const layout_field* const one : missing) {
-    layout_field described = *one;
-    if (one->type && one->from == layout_field::origin::map_entry) described.type = one->type.optional();
+    layout_field described = described_field(to, *one);
     MOLDAU_CONNECTOR_ASSERT(one->type || one->is_key);
     if (one->is_key) {
       return bad_data("The table " + name_.full() + " has no column " + one->name +
@@ -400,7 +377,10 @@ result<void> target_table::extend(database& to, const std::vector<const layout_f
       warnings_.push_back("Earlier rows of " + name_.full() + " have NULL in the new column " + one->name +
                           " until the source sends them again, because its field is required and has no default");
     }
-    if (made) continue;
+    if (made) {
+      MOLDAU_TRY(mark_if_inferred(to, *one, options));
+      continue;
+    }
     MOLDAU_TRY(look(to));
     if (find(one->name) == nullptr) return made;
   }
@@ -426,18 +406,46 @@ result<void> target_table::drop_not_null(database& to, const record_layout& layo
   return has_changed ? look(to) : result<void>();
 }
 
-result<void> target_table::widen_decimals(database& to, const record_layout& layout) {
+result<void> target_table::widen_columns(database& to, const record_layout& layout) {
   for (const layout_field& field : layout.fields()) {
     const column* const into = field.type ? find(field.name) : nullptr;
     if (into == nullptr || into->dimensions > 0 || into->bits > 0) continue;
-    const std::string type = wider_number_type(to, *into, field);
+    const std::string type = wider_column_type(to, *into, field);
     if (type.empty() || !widened_columns_.insert(into->name + " " + type).second) continue;
-    const result<bool> is_changed = to.change_decimal_type(name_, *into, type);
+    const result<bool> is_changed = to.widen_column(name_, *into, type);
     if (!is_changed && is_changed.error().retriable()) return std::unexpected(is_changed.error());
     // Otherwise the column stays as it is, and refuses only the values that don't fit.
     if (!is_changed.value_or(false)) continue;
     warnings_.push_back("The column " + into->name + " of " + name_.full() + " is now " + type +
-                        ", because its field has more digits");
+                        ", because it couldn't hold all values of its field");
+    MOLDAU_TRY(look(to));
+  }
+  return {};
+}
+
+result<void> target_table::mark_if_inferred(database& to, const layout_field& field, const sink_options& options) {
+  if (!field.may_be_time || !to.has_time_types() || !infer_time_type(field.json)) return {};
+  if (!to.can_infer_times()) {
+    warnings_.push_back("The new column " + field.name + " of " + name_.full() +
+                        " is text, because plain JSON has no dates. If all its values are dates or timestamps, change "
+                        "its type, and the sink converts them");
+    return {};
+  }
+  return to.mark_inferred(name_, options.folds_names ? to.folded(field.name) : field.name);
+}
+
+result<void> target_table::revise_inferred_columns(database& to, const record_layout& layout) {
+  for (const layout_field& field : layout.fields()) {
+    if (field.json.is_null() || field.json == value("")) continue;
+    const column* const into = find(field.name);
+    if (into == nullptr || (into->type != column_type::date && into->type != column_type::timestamp)) continue;
+    if (!inferred_columns_) {
+      MOLDAU_TRY_ASSIGN(inferred_columns_, to.inferred_columns(name_));
+    }
+    if (std::ranges::count(*inferred_columns_, into->name) == 0 || has_type_of_text(*into, field.json)) continue;
+    MOLDAU_TRY(to.change_to_text(name_, *into));
+    warnings_.push_back("The column " + into->name + " of " + name_.full() + " is now text, because its field also " +
+                        "holds values that are no " + into->declared + ". Earlier rows have theirs in ISO 8601");
     MOLDAU_TRY(look(to));
   }
   return {};
@@ -548,7 +556,8 @@ result<row_statement> target_table::statement_for(database& to, const record_lay
     MOLDAU_TRY(extend(to, missing, options));
   }
   if (options.drops_not_null && !show_change_ && !layout.is_delete()) MOLDAU_TRY(drop_not_null(to, layout, options));
-  if (options.keeps_types && options.evolves && !show_change_) MOLDAU_TRY(widen_decimals(to, layout));
+  if (options.keeps_types && options.evolves && !show_change_) MOLDAU_TRY(widen_columns(to, layout));
+  if (options.keeps_types && !show_change_) MOLDAU_TRY(revise_inferred_columns(to, layout));
 
   std::vector<std::string> keys;
   std::vector<std::string> others;

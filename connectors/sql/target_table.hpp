@@ -59,8 +59,11 @@ class target_table {
   result<void> create(database& to, const record_layout& layout, const sink_options& options);
   result<void> extend(database& to, const std::vector<const layout_field*>& missing, const sink_options& options);
   result<void> drop_not_null(database& to, const record_layout& layout, const sink_options& options);
-  /// Gives a decimal's column the digits that its field has gained.
-  result<void> widen_decimals(database& to, const record_layout& layout);
+  /// Gives columns the digits or the range that their fields have gained.
+  result<void> widen_columns(database& to, const record_layout& layout);
+  result<void> mark_if_inferred(database& to, const layout_field& field, const sink_options& options);
+  /// Makes a column whose type was inferred from text one of text, if the record's value has another form.
+  result<void> revise_inferred_columns(database& to, const record_layout& layout);
   /// Whether a row that is sent again can be found by the fields of its key.
   result<bool> has_key_of(database& to, const std::vector<std::string>& keys, const sink_options& options);
   /// The unique key that an upsert goes by; empty for a view.
@@ -80,11 +83,12 @@ class target_table {
   std::optional<std::vector<std::vector<std::string>>> unique_keys_;
   std::optional<std::vector<inexact_column>> inexact_columns_;
   std::optional<std::vector<std::string>> defaulted_columns_;
+  std::optional<std::vector<std::string>> inferred_columns_;
   bool is_view_ = false;
   bool is_created_ = false;
   /// The columns that `drop_not_null` has tried.
   std::set<std::string> relaxed_columns_;
-  /// The columns and types that `widen_decimals` has tried.
+  /// The columns and types that `widen_columns` has tried.
   std::set<std::string> widened_columns_;
   std::vector<std::string> warnings_;
 };
