@@ -2,6 +2,8 @@
 
 #include <limits>
 
+#include "data/opt_in_settings.hpp"
+
 namespace moldau::connectors::cdc::mysql {
 
 config_definition binlog_keys() {
@@ -23,7 +25,10 @@ config_definition binlog_keys() {
        choice_key("snapshot.locking.mode",
                   {"minimal", "extended", "none", "minimal_percona", "minimal_percona_no_table_locks"},
                   "How long a snapshot blocks writers: until it knows its position, until its end, or not at all"),
-       choice_key("bigint.unsigned.handling.mode", {"long", "precise"}, "BIGINT UNSIGNED as int64 or as a decimal"),
+       choice_key("bigint.unsigned.handling.mode", {"long", "precise", "adaptive"},
+                  "BIGINT UNSIGNED as int64, as a decimal, or as a decimal unless it is AUTO_INCREMENT"),
+       choice_key("tinyint1.handling.mode", {"number", "boolean"},
+                  "BOOLEAN, which is TINYINT(1), as int8 or as a boolean"),
        choice_key("zero.date.handling.mode", {"replace", "fail"},
                   "With replace, a date such as 0000-00-00 becomes null, or 1970-01-01 if its column is NOT NULL"),
        flag_key("include.schema.changes", true, "Sends DDL statements to the topic that topic.prefix names"),
@@ -37,7 +42,10 @@ result<binlog_options> binlog_options::from(const capture_options& common, flavo
                      .dump = {.replica_id = static_cast<std::uint32_t>(with.integer("database.server.id")),
                               .wants_statements = with.flag("include.query")},
                      .has_schema_changes = with.flag("include.schema.changes"),
-                     .has_decimal_unsigned_bigint = is_set_to(with, "bigint.unsigned.handling.mode", "precise"),
+                     .has_decimal_unsigned_bigint = !is_set_to(with, "bigint.unsigned.handling.mode", "long"),
+                     .has_integer_counters = is_set_to(with, "bigint.unsigned.handling.mode", "adaptive"),
+                     .has_tiny_booleans = is_set_to(with, "tinyint1.handling.mode", "boolean"),
+                     .keeps_types = with.flag(data::opt_in::typed_values),
                      .replaces_zero_dates = is_set_to(with, "zero.date.handling.mode", "replace"),
                      .starts_at_oldest_file = is_set_to(with, "snapshot.mode", "never")};
   if (is_set_to(with, "snapshot.locking.mode", "extended")) out.locking = locking_mode::extended;

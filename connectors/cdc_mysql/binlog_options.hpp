@@ -20,6 +20,11 @@ struct binlog_options {
   locking_mode locking = locking_mode::minimal;
   bool has_schema_changes = true;
   bool has_decimal_unsigned_bigint = false;
+  /// Except for an AUTO_INCREMENT column.
+  bool has_integer_counters = false;
+  bool has_tiny_booleans = false;
+  /// `moldau.typed.values`: a BIT(n) is a number, and MariaDB's JSON is named as such.
+  bool keeps_types = false;
   bool replaces_zero_dates = false;
   /// `snapshot.mode=never`.
   bool starts_at_oldest_file = false;

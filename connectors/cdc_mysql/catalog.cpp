@@ -122,6 +122,8 @@ result<column_definition> read_column(const query_row& row, const table_id& tabl
   }
   out.scale = number(5);
   out.has_float_scale = out.kind == column_kind::float32 && type.contains(',');
+  out.is_auto_increment = text(8).contains("auto_increment");
+  out.is_boolean = type == "tinyint(1)";
   if (row.at(7)) read_default(text(7), text(8), server, out);
   return out;
 }
@@ -139,6 +141,17 @@ result<std::vector<std::size_t>> read_key(const query_function& query, const tab
     out.push_back(static_cast<std::size_t>(column - table.columns.begin()));
   }
   return out;
+}
+
+result<void> find_json_columns(const query_function& query, table_definition& table) {
+  MOLDAU_TRY_ASSIGN(const query_rows checks,
+                    query("SELECT CHECK_CLAUSE FROM information_schema.CHECK_CONSTRAINTS WHERE CONSTRAINT_SCHEMA = " +
+                          quote_text(table.name.space) + " AND TABLE_NAME = " + quote_text(table.name.name)));
+  for (column_definition& column : table.columns) {
+    const std::string clause = "json_valid(" + quote_name(column.name) + ")";
+    column.holds_json = std::ranges::any_of(checks, [&](const query_row& row) { return row.at(0) == clause; });
+  }
+  return {};
 }
 
 void add_binary_kind(column_definition& logged, const column_definition& current) {
@@ -172,6 +185,9 @@ void add_catalog_details(column_definition& logged, const column_definition& cur
   if (logged.kind != current.kind) return;
   logged.has_float_scale = current.has_float_scale;
   logged.characters = current.characters;
+  logged.is_boolean = current.is_boolean && logged.size == 1 && !logged.is_unsigned;
+  logged.is_auto_increment = current.is_auto_increment;
+  logged.holds_json = current.holds_json;
   if (logged.is_nullable != current.is_nullable) return;
   logged.default_text = current.default_text;
   logged.has_default_now = current.has_default_now;
@@ -207,6 +223,10 @@ result<catalog_table> describe_table(const query_function& query, const table_id
   for (const query_row& row : rows) {
     MOLDAU_TRY_ASSIGN(out.definition.columns.emplace_back(), read_column(row, name, server));
     if (row.at(column_key_field) == "PRI") ++marked_count;
+  }
+  const auto is_long_text = [](const query_row& row) { return row.at(1) == "longtext"; };
+  if (server == flavor::mariadb && std::ranges::any_of(rows, is_long_text)) {
+    MOLDAU_TRY(find_json_columns(query, out.definition));
   }
   MOLDAU_TRY_ASSIGN(out.definition.key, read_key(query, out.definition, marked_count));
   return out;

@@ -11,7 +11,9 @@ namespace {
 
 /// An unsigned type gets the next wider field.
 field_type integer_field(const column_definition& column, const binlog_options& options) {
-  if (column.size == 8 && column.is_unsigned && options.has_decimal_unsigned_bigint) {
+  if (column.is_boolean && options.has_tiny_booleans) return {.kind = field_kind::boolean};
+  const bool stays_integer = column.is_auto_increment && options.has_integer_counters;
+  if (column.size == 8 && column.is_unsigned && options.has_decimal_unsigned_bigint && !stays_integer) {
     return {.kind = field_kind::decimal, .precision = 20};
   }
   const std::uint32_t size = column.size + (column.is_unsigned ? 1 : 0);
@@ -33,6 +35,8 @@ field_type field_of(const column_definition& column, const binlog_options& optio
     case column_kind::decimal:
       return {.kind = field_kind::decimal, .precision = size, .scale = scale};
     case column_kind::bit:
+      if (options.keeps_types && size == 64) return {.kind = field_kind::decimal, .precision = 20};
+      if (options.keeps_types && size > 1) return {.kind = field_kind::int64};
       return {.kind = size == 1 ? field_kind::boolean : field_kind::bits, .precision = size};
     case column_kind::year:
       return {.kind = field_kind::int32, .logical_name = "time.Year"};
@@ -45,6 +49,7 @@ field_type field_of(const column_definition& column, const binlog_options& optio
     case column_kind::timestamp:
       return {.kind = field_kind::zoned_timestamp, .scale = scale};
     case column_kind::string:
+      if (options.keeps_types && column.holds_json) return {.logical_name = "data.Json"};
       return {.kind = column.charset == "binary" ? field_kind::bytes : field_kind::text,
               .precision = static_cast<std::int32_t>(column.characters)};
     case column_kind::enumeration:
@@ -71,6 +76,9 @@ field_type field_of(const column_definition& column, const binlog_options& optio
 result<value> integer_value(std::int64_t number, const column_definition& column, const field_converter& field) {
   const auto unsigned_text = [&] { return std::to_string(static_cast<std::uint64_t>(number)); };
   switch (field.type().kind) {
+    case field_kind::boolean:
+      if (number == 0 || number == 1) return value(number == 1);
+      return unconvertible(std::to_string(number), "set tinyint1.handling.mode=number");
     case field_kind::int8:
       return value(static_cast<std::int8_t>(number));
     case field_kind::int16:
@@ -116,8 +124,8 @@ result<table_converter> table_converter::make(table_definition definition, const
   table_description description{.id = out.definition_.name};
   for (const column_definition& column : out.definition_.columns) {
     type_modes modes = setup.options.modes;
-    // decimal.handling.mode doesn't apply to BIGINT UNSIGNED.
-    if (column.kind == column_kind::integer) modes.decimals = decimal_mode::precise;
+    // decimal.handling.mode doesn't apply to BIGINT UNSIGNED and BIT(64).
+    if (column.kind == column_kind::integer || column.kind == column_kind::bit) modes.decimals = decimal_mode::precise;
     field_converter field(field_of(column, options), modes);
     value default_value = out.default_of(column, field);
     description.columns.push_back({column.name, std::move(field), column.is_nullable, std::move(default_value)});
@@ -152,7 +160,7 @@ result<value> table_converter::convert(const cell& from, const column_definition
     case column_kind::decimal:
       return field.from_number(from.bytes);
     case column_kind::bit:
-      return bit_value(from.integer, column);
+      return options_->keeps_types ? integer_value(from.integer, column, field) : bit_value(from.integer, column);
     case column_kind::date:
     case column_kind::time:
     case column_kind::datetime:

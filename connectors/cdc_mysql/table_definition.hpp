@@ -61,6 +61,11 @@ struct column_definition {
   std::uint32_t characters = 0;
   /// FLOAT(M,D), which Debezium widens to a double.
   bool has_float_scale = false;
+  /// A signed TINYINT(1), which BOOLEAN stands for.
+  bool is_boolean = false;
+  bool is_auto_increment = false;
+  /// MariaDB's JSON, which is a LONGTEXT with a check.
+  bool holds_json = false;
   /// The server's own column, such as the hash of a long unique key.
   bool is_internal = false;
 

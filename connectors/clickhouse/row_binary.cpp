@@ -251,6 +251,11 @@ result<void> append_value(std::string& to, const column_type& type, const value&
   };
   switch (type.kind) {
     case type_kind::integer:
+      // ExtractNewRecordState's __deleted is such a text, and ReplacingMergeTree wants it in a UInt8.
+      if (from.text() == "true" || from.text() == "false") {
+        return checked(append_exact_number(to, type, value(from.text() == "true" ? 1 : 0)));
+      }
+      [[fallthrough]];
     case type_kind::decimal:
       return checked(!is_padded_number(from.text()) && append_exact_number(to, type, from));
     case type_kind::floating:

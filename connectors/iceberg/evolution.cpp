@@ -5,6 +5,7 @@
 #include <span>
 
 #include "conversion.hpp"
+#include "data/copy_marks.hpp"
 #include "data/marked_times.hpp"
 #include "data/padded_decimals.hpp"
 #include "data/wrapped_rows.hpp"
@@ -67,7 +68,8 @@ class column_deriver {
   result<maybe_field> infer(const schema& given, const value& one, int depth) {
     if (depth > column_depth_max) return bad_data("The record is nested too deeply for a table");
     const schema& type = given ? given : one.type();
-    if ((!type || rules_.defers_null_columns) && one.is_null()) return std::nullopt;
+    if (one.is_null() && (!type || rules_.defers_null_columns || type.parameter(data::unknown_type_parameter)))
+      return std::nullopt;
     if (const auto named = logical_column_kind(type ? type : data::marked_time_type(one))) {
       return field{.kind = *named};
     }

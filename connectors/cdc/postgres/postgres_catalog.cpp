@@ -113,6 +113,10 @@ result<postgres_catalog::resolved_type> postgres_catalog::resolve_named(const st
     return out;
   }
   if (name == "varbit" && is_set_to(all, "varbit.handling.mode", "string")) return out;
+  if (name == "bit" && modifier != 1 && !postgres_type.empty()) {
+    out.type.postgres_type = "varbit";
+    return out;
+  }
   out.form.loses_length = name == "varbit";
   field_type& type = out.type;
   type = {.kind = known->kind, .logical_name = known->logical_name, .postgres_type = postgres_type};

@@ -79,6 +79,7 @@ TEST_F(AgainstClickHouse, EveryTypeArrivesUnchanged) {
   std::vector<sample> samples = {
       {"Int8", -128, "-128"},
       {"UInt8", true, "1"},
+      {"UInt8", "false", "0"},
       {"Int16", "-32768", "-32768"},
       {"UInt32", 4294967295.0, "4294967295"},
       {"Int64", std::int64_t{INT64_MIN}, "-9223372036854775808"},

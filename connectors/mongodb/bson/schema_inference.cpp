@@ -1,5 +1,7 @@
 #include "mongodb/bson/schema_inference.hpp"
 
+#include "data/copy_marks.hpp"
+#include "data/logical_types.hpp"
 #include "moldau/connect/utf8.hpp"
 #include "mongodb/bson/scalars.hpp"
 
@@ -28,14 +30,14 @@ std::int32_t decimal128_scale(std::string_view bytes) {
   return exponent_bias - static_cast<std::int32_t>(high >> shift & 0x3fffU);
 }
 
-bson_type inferred_type(bson_type type, inference_style style) {
+bson_type inferred_type(bson_type type, inference_rules rules) {
   switch (type) {
     case bson_type::timestamp:
       return bson_type::date;
     case bson_type::decimal128:
-      return style == inference_style::mongodb ? type : bson_type::string;
+      return rules.style == inference_style::mongodb || rules.keeps_types ? type : bson_type::string;
     case bson_type::regex:
-      return style == inference_style::debezium ? type : bson_type::string;
+      return rules.style == inference_style::debezium ? type : bson_type::string;
     case bson_type::float64:
     case bson_type::document:
     case bson_type::array:
@@ -83,8 +85,8 @@ void append_signature(std::string& to, const bson_view& one) {
   to.push_back('\0');
 }
 
-void merge_into(shape& into, const bson_view& one, inference_style style) {
-  const bson_type type = inferred_type(one.type, style);
+void merge_into(shape& into, const bson_view& one, inference_rules rules) {
+  const bson_type type = inferred_type(one.type, rules);
   if (type == bson_type::null || into.is_mixed) return;
   into.has_wide_integer = into.has_wide_integer || is_wide_integer(one);
   if (number_rank(type) > 0 && number_rank(into.type) > 0) {
@@ -93,7 +95,8 @@ void merge_into(shape& into, const bson_view& one, inference_style style) {
     if (into.is_mixed) into.type = bson_type::string;
     return;
   }
-  const std::int32_t scale = type == bson_type::decimal128 ? decimal128_scale(one.bytes) : 0;
+  const bool has_scale = type == bson_type::decimal128 && rules.style == inference_style::mongodb;
+  const std::int32_t scale = has_scale ? decimal128_scale(one.bytes) : 0;
   into.is_mixed = into.type != bson_type::null && (into.type != type || into.scale != scale);
   into.type = into.is_mixed ? bson_type::string : type;
   into.scale = scale;
@@ -102,14 +105,14 @@ void merge_into(shape& into, const bson_view& one, inference_style style) {
   for (const bson_view& child : one) {
     auto place = one.is_array() ? into.children.begin() : std::ranges::find(into.children, child.name, &shape::name);
     if (place == into.children.end()) place = into.children.insert(place, shape{.name = child.name});
-    merge_into(*place, child, style);
+    merge_into(*place, child, rules);
   }
 }
 
-result<schema> schema_of(const shape& from, const std::string& path, inference_style style);
+result<schema> schema_of(const shape& from, const std::string& path, inference_rules rules);
 
-result<schema_parts> structure_parts(const shape& from, const std::string& path, inference_style style) {
-  const bool is_mongodb = style == inference_style::mongodb;
+result<schema_parts> structure_parts(const shape& from, const std::string& path, inference_rules rules) {
+  const bool is_mongodb = rules.style == inference_style::mongodb;
   schema_parts out{.type = schema_type::structure, .name = is_mongodb || !from.children.empty() ? path : ""};
   // By the place in the schema.
   std::map<std::string, const shape*> fields;
@@ -122,25 +125,25 @@ result<schema_parts> structure_parts(const shape& from, const std::string& path,
     std::string child_path(field->name);
     if (!is_mongodb) child_path.insert(0, (path.empty() ? "null" : path) + ".");
     if (is_mongodb && path != "default" && field->name != "_id") child_path.insert(0, path + "_");
-    MOLDAU_TRY_ASSIGN(schema type, schema_of(*field, child_path, style));
+    MOLDAU_TRY_ASSIGN(schema type, schema_of(*field, child_path, rules));
     out.fields.emplace_back(field->name, std::move(type));
   }
   return out;
 }
 
-result<schema> schema_of(const shape& from, const std::string& path, inference_style style) {
-  if (from.is_mixed && style == inference_style::debezium) {
+result<schema> schema_of(const shape& from, const std::string& path, inference_rules rules) {
+  if (from.is_mixed && rules.style == inference_style::debezium) {
     return bad_data("The items of an array have different types at " + path + "; set array.encoding=document");
   }
   switch (from.type) {
     case bson_type::document: {
-      MOLDAU_TRY_ASSIGN(schema_parts parts, structure_parts(from, path, style));
+      MOLDAU_TRY_ASSIGN(schema_parts parts, structure_parts(from, path, rules));
       parts.is_optional = true;
       return schema(parts);
     }
     case bson_type::array: {
-      MOLDAU_TRY_ASSIGN(const schema items, schema_of(from.children.front(), path, style));
-      return schema::array(items).named(style == inference_style::mongodb ? path : "").optional();
+      MOLDAU_TRY_ASSIGN(const schema items, schema_of(from.children.front(), path, rules));
+      return schema::array(items).named(rules.style == inference_style::mongodb ? path : "").optional();
     }
     case bson_type::regex:
       return schema::structure("io.debezium.mongodb.regex")
@@ -148,9 +151,17 @@ result<schema> schema_of(const shape& from, const std::string& path, inference_s
           .field("options", schema::string().optional())
           .optional();
     case bson_type::decimal128:
-      return schema::decimal(from.scale).optional();
+      if (rules.style == inference_style::mongodb) return schema::decimal(from.scale).optional();
+      return schema::structure("io.debezium.data.VariableScaleDecimal")
+          .field("scale", schema::int32())
+          .field("value", schema::bytes())
+          .optional();
+    case bson_type::null:
+      return (rules.keeps_types ? schema::string().parameter(data::unknown_type_parameter, "true") : schema::string())
+          .optional();
     case bson_type::date:
-      return schema::timestamp().optional();
+      return (rules.keeps_types ? schema::timestamp().parameter(data::utc_parameter, "true") : schema::timestamp())
+          .optional();
     case bson_type::float64:
       return schema::float64().optional();
     case bson_type::binary:
@@ -175,8 +186,8 @@ result<schema> schema_inference::infer(const bson_view& document, std::string_vi
   if (const auto known = by_signature_.find(signature); known != by_signature_.end()) return known->second;
 
   shape whole;
-  merge_into(whole, document, style_);
-  MOLDAU_TRY_ASSIGN(schema_parts parts, structure_parts(whole, std::string(name), style_));
+  merge_into(whole, document, rules_);
+  MOLDAU_TRY_ASSIGN(schema_parts parts, structure_parts(whole, std::string(name), rules_));
   parts.name = name;
   signature_bytes_ += signature.size();
   if (signature_bytes_ > cached_signature_bytes_max) {

@@ -13,17 +13,24 @@ enum class inference_style : std::uint8_t {
   debezium,
 };
 
+struct inference_rules {
+  inference_style style;
+  /// `moldau.typed.values`: the schemas of a null and of a date in UTC say so, and no decimal becomes text for its
+  /// style.
+  bool keeps_types = false;
+};
+
 /// Derives a structure's schema from each document. Documents of one shape share one schema object, so that converters
 /// can reuse their work. Its memory is bounded.
 class schema_inference {
  public:
-  explicit schema_inference(inference_style style) : style_(style) {}
+  explicit schema_inference(inference_style style, bool keeps_types = false) : rules_{style, keeps_types} {}
 
   /// Errors: `bad_data`.
   [[nodiscard]] result<schema> infer(const bson_view& document, std::string_view name);
 
  private:
-  inference_style style_;
+  inference_rules rules_;
   std::map<std::string, schema> by_signature_;
   std::size_t signature_bytes_ = 0;
 };

@@ -60,6 +60,10 @@ result<value> to_structure_value(const schema& type, const bson_view& from, json
     const std::string_view pattern = take_until(rest, '\0');
     return value::structure(type, {pattern, take_until(rest, '\0')});
   }
+  if (from.type == bson_type::decimal128 && type.name().ends_with(".VariableScaleDecimal")) {
+    MOLDAU_TRY_ASSIGN(const value number, connect::parse_decimal(decimal128_text(from.bytes)));
+    return value::structure(type, {number.scale(), value::bytes(number.bytes())});
+  }
   if (!from.is_document()) return type_mismatch(from);
   std::vector<bson_view> present;
   for (const bson_view& one : from) present.push_back(one);

@@ -1,5 +1,6 @@
 #include "mongodb/debezium/unwrap_document.hpp"
 
+#include "data/opt_in_settings.hpp"
 #include "mongodb/bson/to_connect.hpp"
 #include "mongodb/debezium/debezium_config.hpp"
 
@@ -30,6 +31,7 @@ config_definition unwrap_document::definition() {
 }
 
 result<void> unwrap_document::configure(const settings& with) {
+  inference_ = schema_inference(inference_style::debezium, with.flag(data::opt_in::typed_values));
   has_arrays_as_documents_ = has_value(with, "array.encoding", "document");
   flattens_ = with.flag("flatten.struct");
   delimiter_ = with.text("flatten.struct.delimiter");

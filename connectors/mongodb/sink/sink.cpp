@@ -4,6 +4,7 @@
 #include "common/task_note.hpp"
 #include "common/topic_lookup.hpp"
 #include "data/backoff.hpp"
+#include "data/opt_in_settings.hpp"
 #include "mongodb/sink/topic_claims.hpp"
 
 namespace moldau::connectors::mongodb {
@@ -40,9 +41,12 @@ std::string position_text(const record& of) {
 connect::sink_declaration mongo_sink::declare(const connect::settings& given) {
   // A topic may have a handler of its own.
   for (const auto& [name, text] : given.all()) {
-    if (name.ends_with("change.data.capture.handler") && !text.empty()) {
-      return {.rows = connect::row_need::none, .events = connect::applied_events::all};
+    if (!name.ends_with("change.data.capture.handler") || text.empty()) continue;
+    // The handlers of relational events know nothing of logical types, so the worker converts those.
+    if (text.contains(".rdbms.") && given.flag(data::opt_in::typed_values)) {
+      return {.style = connect::value_style::bson, .events = connect::applied_events::all};
     }
+    return {.rows = connect::row_need::none, .events = connect::applied_events::all};
   }
   return {.rows = connect::row_need::preferred,
           .style = connect::value_style::bson,
