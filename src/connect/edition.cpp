@@ -19,6 +19,7 @@ namespace {
 enum class default_scope : std::uint8_t {
   all,
   sinks,
+  sources,
   /// Connectors whose definition has the setting.
   declaring,
 };
@@ -54,6 +55,7 @@ bool maintains_tables(const settings& sink) {
 constexpr edition_default edition_2027[] = {
     {data::opt_in::rows, "true", default_scope::sinks, true, {"value.converter.rows"}},
     {data::opt_in::typed_values, "true", default_scope::all, true},
+    {data::opt_in::type_headers, "true", default_scope::sources},
     {data::opt_in::keep_nulls, "true"},
     {"clear.missing.fields", "true", default_scope::declaring, true},
     {"key.by.primary.key", "true", default_scope::declaring, true},
@@ -64,6 +66,9 @@ constexpr edition_default edition_2027[] = {
     {"mark.resent.rows", "true", default_scope::declaring},
     {"unavailable.value.placeholder", data::default_placeholder, default_scope::declaring},
     {"interval.handling.mode", "string", default_scope::declaring, true},
+    {"varbit.handling.mode", "string", default_scope::declaring, true},
+    {"bigint.unsigned.handling.mode", "adaptive", default_scope::declaring, true},
+    {"tinyint1.handling.mode", "boolean", default_scope::declaring, true},
     {"skipped.operations", "none", default_scope::declaring, true, {}, sends_whole_events},
     {"truncate.enabled", "true", default_scope::declaring, false, {}, deletes_rows},
     {"auto.drop.not.null", "true", default_scope::declaring, false, {}, maintains_tables},
@@ -89,6 +94,7 @@ std::vector<edition_default> find_defaults(const worker_config& worker, const pl
   const auto is_given = [&](std::string_view name) { return config.contains(name) || worker.is_given(name); };
   for (const edition_default& one : edition_2027) {
     if (one.scope == default_scope::sinks && type.kind != abi::plugin_kind::sink) continue;
+    if (one.scope == default_scope::sources && type.kind != abi::plugin_kind::source) continue;
     const auto key = std::ranges::find(keys, one.name, &config_key::name);
     if (one.scope == default_scope::declaring && (key == keys.end() || key->default_value == one.value)) continue;
     if (one.suits != nullptr && !one.suits(settings({}, config))) continue;
@@ -116,6 +122,8 @@ config_definition opt_in_keys() {
       edition_key(),
       flag(data::opt_in::rows, "Whether a sink gets the rows in change events and documents, with any converter."),
       flag(data::opt_in::typed_values, "Whether dates and decimals keep their types where there is no schema."),
+      flag(data::opt_in::type_headers,
+           "Whether a source with typed values names the types of its plain JSON in the header moldau.types."),
       flag(data::opt_in::keep_nulls, "Whether converters and transforms default to replace.null.with.default=false."),
       flag(data::opt_in::retry_outages, "Whether an outage is retried for ever, also at the start."),
       {.name = std::string(data::opt_in::topics_refresh_ms),
@@ -125,6 +133,10 @@ config_definition opt_in_keys() {
       flag(data::opt_in::skip_only_bad_records,
            "Whether errors.tolerance=all leaves all else as it is, and reports the records that it skips."),
       flag(data::opt_in::strict_masks, "Whether a task fails if a schema proves that a mask matches nothing.")};
+}
+
+bool worker_has_edition(const worker_config& worker) {
+  return has_edition(worker, {});
 }
 
 properties edition_defaults(const worker_config& worker, const plugin& type, const properties& config) {

@@ -153,11 +153,12 @@ void add_distributed(config_definition& to) {
                   .default_value = std::string(one.topic),
                   .importance = importance::high,
                   .doc = fmt::format("The topic of connectors' {} records; it is created if missing", one.name)});
-    to.push_back(
-        {.name = fmt::format("{}.storage.replication.factor", one.name),
-         .type = config_type::int16,
-         .default_value = "3",
-         .doc = fmt::format("Replicas of the {} topic when it is created; -1: the broker's default", one.name)});
+    to.push_back({.name = fmt::format("{}.storage.replication.factor", one.name),
+                  .type = config_type::int16,
+                  .default_value = "3",
+                  .doc = fmt::format("Replicas of the {} topic when it is created; -1: the broker's default. In "
+                                     "edition 2027, the default is lower if there are fewer brokers",
+                                     one.name)});
     if (one.partitions.empty()) continue;
     to.push_back(
         {.name = fmt::format("{}.storage.partitions", one.name),

@@ -27,6 +27,7 @@ class json_converter final : public lending_converter {
     has_readable_times_ = !has_schemas_;
     has_readable_decimals_ = !has_schemas_ && includes_decimals;
   }
+  [[nodiscard]] bool writes_readable_values() const { return has_readable_times_; }
   /// Whether it has written a decimal in base64 without its schema.
   [[nodiscard]] bool has_written_bare_base64() const { return has_written_bare_base64_; }
 

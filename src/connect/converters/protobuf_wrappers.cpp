@@ -1,9 +1,9 @@
 #include "connect/converters/protobuf_wrappers.hpp"
 
 #include <algorithm>
-#include <cstddef>
 #include <string_view>
-#include <vector>
+
+#include "connect/data/leaf_walk.hpp"
 
 namespace moldau::connect {
 namespace {
@@ -24,42 +24,13 @@ bool is_wrapper_message(const schema& type) {
 }
 
 schema without_wrappers(const schema& type) {
-  if (!type || type.type() < schema_type::array) return type;
-  schema_parts parts = type.parts();
-  if (is_wrapper_message(type)) {
-    schema_parts inner = type.field_type(0).parts();
-    if (has_debezium_name(type)) inner.name = parts.name;
-    inner.parameters.insert(inner.parameters.end(), parts.parameters.begin(), parts.parameters.end());
-    return schema(inner).optional();
-  }
-  parts.items = without_wrappers(type.items());
-  bool is_same = parts.items.is(type.items());
-  for (std::size_t i = 0; i < parts.fields.size(); ++i) {
-    parts.fields[i].second = without_wrappers(type.field_type(i));
-    is_same &= parts.fields[i].second.is(type.field_type(i));
-  }
-  return is_same ? type : schema(parts);
-}
-
-value open_wrappers(const schema& given, const schema& opened, const value& one) {
-  if (one.is_null() || given.is(opened)) return one;
-  if (opened.type() < schema_type::array) return one["value"];
-  if (opened.type() == schema_type::map) {
-    std::vector<value::entry> entries(one.map_size());
-    for (std::size_t i = 0; i < entries.size(); ++i) {
-      entries[i] = {one.map_key(i), open_wrappers(given.items(), opened.items(), one.map_value(i))};
-    }
-    return value::map(entries);
-  }
-  std::vector<value> items(one.items().begin(), one.items().end());
-  if (opened.type() == schema_type::array) {
-    for (value& item : items) item = open_wrappers(given.items(), opened.items(), item);
-    return value::array(items);
-  }
-  for (std::size_t i = 0; i < items.size(); ++i) {
-    items[i] = open_wrappers(given.field_type(i), opened.field_type(i), items[i]);
-  }
-  return value::structure(opened, items);
+  if (!type) return type;
+  if (!is_wrapper_message(type)) return replace_member_types(type, without_wrappers);
+  const schema_parts outer = type.parts();
+  schema_parts inner = type.field_type(0).parts();
+  if (has_debezium_name(type)) inner.name = outer.name;
+  inner.parameters.insert(inner.parameters.end(), outer.parameters.begin(), outer.parameters.end());
+  return schema(inner).optional();
 }
 
 }  // namespace
@@ -70,7 +41,8 @@ void wrapper_opener::apply(typed_value& content) {
     given_ = content.schema;
     opened_ = without_wrappers(given_);
   }
-  content.value = open_wrappers(given_, opened_, content.value);
+  content.value = convert_leaves(given_, opened_, content.value,
+                                 [](const schema&, const schema&, const value& wrapper) { return wrapper["value"]; });
   content.schema = opened_;
 }
 

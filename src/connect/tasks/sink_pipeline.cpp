@@ -32,6 +32,7 @@ result<std::optional<record>> make_sink_record(const handled_record& which, sink
              .original_offset = raw.offset.value()};
   if (raw.timestamp_ms >= 0) out.timestamp_ms = raw.timestamp_ms;
   for (const header_view& one : raw.headers) {
+    if (row.has_type_header && one.key == type_header_name) continue;
     MOLDAU_TRY_ASSIGN(auto got, errors.run(stage::header_converter, headers.class_name, which,
                                            [&] { return headers.by->from_bytes(which.topic, one.value); }));
     if (!got) return std::nullopt;
@@ -150,7 +151,7 @@ result<void> sink_pipeline::add_row(topic_state& topic, const handled_record& wh
     MOLDAU_TRY_ASSIGN(const bool is_kept, check_placeholder(topic, which, row.content.value));
     if (!is_kept) return {};
   }
-  if (raw.headers.empty() && chain_->empty()) {
+  if (raw.headers.size() == (row.has_type_header ? 1 : 0) && chain_->empty()) {
     to.add(topic.name, which.partition, raw, std::move(row.key), std::move(row.content));
     return {};
   }
@@ -184,7 +185,7 @@ result<void> sink_pipeline::add_truncation(topic_state& topic, const handled_rec
                                            pending_records& to) {
   // Earlier records may still wait for a transform.
   MOLDAU_TRY(flush(to));
-  if (sink_.deletions == deletion_form::marked_row) {
+  if (sink_.deletions == deletion_form::marked_row && sink_.style != value_style::parquet) {
     row.content = {.value = value::map({{"__truncated", true}})};
   } else {
     MOLDAU_TRY_ASSIGN(const std::string_view obstacle, check_truncation(topic, row.content.value));
@@ -214,7 +215,15 @@ void sink_pipeline::report_resent_row(topic_state& topic) {
                   topic.name));
 }
 
+void sink_pipeline::report_cut_times() {
+  if (!rows_->has_cut_times() || std::exchange(has_warned_of_cut_times_, true)) return;
+  errors_.status().warn("digits of timestamps",
+                        "MongoDB's dates have only milliseconds, so the sink drops the finer digits of timestamps. To "
+                        "keep them, convert the field to a string with the transform Cast");
+}
+
 result<void> sink_pipeline::flush(pending_records& to) {
+  report_cut_times();
   if (untransformed_.empty()) return {};
   result<void> done = chain_->apply_all(untransformed_, errors_);
   for (chained_record& one : untransformed_) {
@@ -222,6 +231,7 @@ result<void> sink_pipeline::flush(pending_records& to) {
     done = add_transformed(topics_.find(one.original.topic)->second, one.original, *std::move(one.content), to);
   }
   untransformed_.clear();
+  report_cut_times();
   return done;
 }
 

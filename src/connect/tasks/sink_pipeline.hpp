@@ -62,6 +62,7 @@ class sink_pipeline {
   /// The reason why the sink's target can't follow a TRUNCATE; empty if it can.
   [[nodiscard]] result<std::string_view> check_truncation(const topic_state& topic, const value& event) const;
   void report_resent_row(topic_state& topic);
+  void report_cut_times();
   void check_order(topic_state& topic);
   void check_envelopes(topic_state& topic, const sink_row& row);
   /// Looks for the placeholder of an unchanged large value. Returns false for a record that is skipped.
@@ -78,6 +79,7 @@ class sink_pipeline {
   /// Matches nothing if the sink handles the placeholder itself.
   data::value_placeholder placeholder_;
   bool refuses_placeholder_ = false;
+  bool has_warned_of_cut_times_ = false;
   named_converter key_;
   named_converter value_;
   named_converter header_;

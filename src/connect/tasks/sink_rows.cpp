@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "connect/converters/record_converter.hpp"
+#include "connect/data/document_types.hpp"
 #include "data/copy_marks.hpp"
 #include "data/documents.hpp"
 #include "data/envelope.hpp"
@@ -16,7 +17,6 @@
 #include "data/marked_times.hpp"
 #include "data/opt_in_settings.hpp"
 #include "data/wrapped_rows.hpp"
-#include "moldau/connect/decimal.hpp"
 #include "records/view_header.hpp"
 #include "schema/formats/id_headers.hpp"
 
@@ -72,27 +72,6 @@ typed_value read_document_key(const value& event, const typed_value& key) {
   return id ? typed_value{.value = value::map({{"_id", *id}})} : key;
 }
 
-/// Gives the dates and decimals of `plain` the types that they have in its Extended JSON.
-value restore_document_types(const value& extended, const value& plain) {
-  if (plain.kind() == value_kind::array && plain.items().size() == extended.items().size()) {
-    std::vector<value> items(plain.items().size());
-    for (std::size_t i = 0; i < items.size(); ++i) {
-      items[i] = restore_document_types(extended.items()[i], plain.items()[i]);
-    }
-    return value::array(items);
-  }
-  if (plain.kind() == value_kind::map && plain.map_size() == extended.map_size()) {
-    std::vector<value::entry> entries(plain.map_size());
-    for (std::size_t i = 0; i < entries.size(); ++i) {
-      entries[i] = {plain.map_key(i), restore_document_types(extended.map_value(i), plain.map_value(i))};
-    }
-    return value::map(entries);
-  }
-  if (extended.find("$date") != nullptr) return data::mark_time(data::logical_kind::instant, plain);
-  const value* const digits = extended.find("$numberDecimal");
-  return digits != nullptr ? parse_decimal(digits->text()).value_or(plain) : plain;
-}
-
 /// TimestampConverter leaves Connect's dates and timestamps in a row without a schema, and JSON would make them
 /// numbers.
 void mark_converted_times(typed_value& row) {
@@ -111,6 +90,23 @@ void mark_converted_times(typed_value& row) {
     one = data::mark_time(data::logical_type_of(type).kind, data::to_readable(type, one));
   }
   row.value = value::map(entries);
+}
+
+/// Transforms need a document's fields, and MongoDB's sink its Extended JSON.
+void parse_extended_json(typed_value& content, topic_history& history) {
+  if (content.value.kind() != value_kind::string) return;
+  content = data::open_document(content);
+  history.has_parsed_documents |= content.value.kind() == value_kind::map;
+}
+
+void print_extended_json(typed_value& document) {
+  if (document.schema || document.value.kind() != value_kind::map) return;
+  mark_converted_times(document);
+  std::vector<value::entry> entries = readable_entries(document);
+  for (auto& [name, one] : entries) {
+    if (const auto ms = data::count_marked_time(one, 3)) one = value::map({{"$date", *ms}});
+  }
+  document = {schema::string(), data::to_json(value::map(entries))};
 }
 
 /// A source may route several tables into one topic, and a TRUNCATE of one must not remove the rows of all.
@@ -139,7 +135,7 @@ sink_rows::sink_rows(const sink_declaration& sink, const settings& config, std::
                          ((is_wanted_ || sink.events != applied_events::none) &&
                           (config.flag(data::opt_in::rows) || config.flag(data::opt_in::typed_values)))),
       keys_(sink.style == value_style::text_times ? sink.style : value_style::unchanged),
-      values_(sink.style, keeps_types_ && sink.needs_decimal_scale) {
+      values_(keeps_types_ ? value_styler(sink) : value_styler(sink.style)) {
   // Debezium's transforms need whole events.
   const auto reads_events = [&](const std::string& name) {
     const std::string_view type = config.text("transforms." + name + ".type");
@@ -183,13 +179,25 @@ std::expected<std::optional<sink_row>, stage_error> sink_rows::read(const named_
   return out;
 }
 
+void sink_rows::apply_type_header(const record_view& raw, sink_row& row) {
+  const auto found = std::ranges::find(raw.headers, type_header_name, &header_view::key);
+  row.has_type_header = found != raw.headers.end();
+  // A sink that writes JSON would only undo it.
+  if (!row.has_type_header || (sink_.style == value_style::json && !has_transforms_)) return;
+  types_.apply(as_text(found->value.value_or(bytes_view())), row.key, row.content);
+}
+
 result<bool> sink_rows::prepare(std::string_view topic, const record_view& raw, sink_row& row, topic_history& history) {
+  if (keeps_types_ && !raw.headers.empty()) apply_type_header(raw, row);
   if (sink_.applies_truncations) note_source_table(row.content, history);
   row.is_truncation = finds_truncations_ && data::is_truncation(row.key.value, row.content.value);
   if (row.is_truncation) return true;
   if (may_open_) {
     MOLDAU_TRY_ASSIGN(const bool is_kept, open(raw, row, history));
     if (!is_kept) return false;
+    if (keeps_types_ && has_transforms_ && sink_.style == value_style::bson && sink_.events == applied_events::none) {
+      parse_extended_json(row.content, history);
+    }
   }
   if (is_active_ && !has_transforms_) adapt(topic, raw, row, history);
   return true;
@@ -218,6 +226,10 @@ result<bool> sink_rows::open(const record_view& raw, sink_row& row, topic_histor
     MOLDAU_TRY_ASSIGN(row.key, to_target_document(data::open_document(row.key)));
   }
   if (row.content.value.is_null()) return open_tombstone(row, history);
+  if (keeps_types_ && sink_.deletions == deletion_form::marked_row && !history.has_opened_events) {
+    const bool is_rewritten = row.content.value["__deleted"].text() == "true";
+    history.deleted_key = is_rewritten ? std::optional(row.key.value) : std::nullopt;
+  }
   if (!is_wanted_ && !has_registry_format(raw, false) && !is_refused(row)) return true;
   const typed_value inner = data::open_document(row.content);
   if (is_event(inner.value)) {
@@ -242,7 +254,11 @@ result<typed_value> sink_rows::to_target_document(const typed_value& parsed) con
 }
 
 result<bool> sink_rows::open_tombstone(sink_row& row, topic_history& history) const {
-  if (!history.has_opened_events) return true;
+  if (!history.has_opened_events) {
+    // A source with ExtractNewRecordState sends a deletion only as its tombstone.
+    const bool has_key_fields = row.key.value.kind() == value_kind::structure || row.key.value.map_size() > 0;
+    if (!keeps_types_ || !has_key_fields || sink_.deletions != deletion_form::marked_row) return true;
+  }
   // It repeats the deletion before it, unless compaction has removed that.
   if (std::exchange(history.deleted_key, std::nullopt) == std::optional(row.key.value)) return false;
   if (history.has_documents) {
@@ -293,6 +309,13 @@ void sink_rows::adapt(std::string_view topic, const record_view& raw, sink_row& 
   if (!is_wanted_ && !row.content.value.is_null()) check_first_record(topic, row.content, is_styled, history);
   if (keeps_types_ && has_transforms_ && sink_.style != value_style::unchanged && sink_.style != value_style::bson) {
     mark_converted_times(row.content);
+  }
+  if (sink_.style == value_style::parquet && sink_.deletions == deletion_form::marked_row) {
+    history.deletions.apply(row.content, row.key.schema, history.has_opened_events);
+  }
+  if (history.has_parsed_documents) {
+    print_extended_json(row.key);
+    print_extended_json(row.content);
   }
   if (is_styled) values_.apply(row.content.schema, row.content.value);
   if (is_wanted_ || has_registry_format(raw, true)) keys_.apply(row.key.schema, row.key.value);

@@ -6,7 +6,9 @@
 #include <string_view>
 
 #include "connect/tasks/chain.hpp"
+#include "connect/tasks/deletion_column.hpp"
 #include "connect/tasks/sink_values.hpp"
+#include "connect/tasks/type_header.hpp"
 #include "moldau/connect/sink_declaration.hpp"
 #include "moldau/core/record.hpp"
 
@@ -17,6 +19,8 @@ struct sink_row {
   typed_value content;
   /// The content is the whole event of a TRUNCATE.
   bool is_truncation = false;
+  /// The record has the header of type_header.hpp, which is used up.
+  bool has_type_header = false;
 };
 
 /// The facts about a topic's earlier records on which its next row depends.
@@ -25,6 +29,8 @@ struct topic_history {
   bool has_whole_records = false;
   bool has_opened_events = false;
   bool has_documents = false;
+  /// Its Extended JSON is parsed for the transforms, and must become text again.
+  bool has_parsed_documents = false;
   /// For a sink that applies truncations: the table of the first event, and whether later ones had another.
   std::string source_table;
   bool has_several_tables = false;
@@ -32,6 +38,7 @@ struct topic_history {
   schema event_type;
   /// Set while the last record is a deletion.
   std::optional<value> deleted_key;
+  deletion_column deletions;
   /// For the user. It is set at most once, and the caller may take it.
   std::string advice;
 };
@@ -58,8 +65,11 @@ class sink_rows {
   void adapt(const record_view& raw, record& one, topic_history& history);
   /// Adds the advice to a sink's refusal of a record whose row wasn't taken out.
   [[nodiscard]] error explain(const topic_history& history, error refusal) const;
+  /// Whether a timestamp has lost digits on its way to the sink's style.
+  [[nodiscard]] bool has_cut_times() const { return values_.has_cut_times(); }
 
  private:
+  void apply_type_header(const record_view& raw, sink_row& row);
   [[nodiscard]] bool is_refused(const sink_row& row) const;
   [[nodiscard]] bool is_event(const value& content) const;
   [[nodiscard]] raw_values treatment_of(const value& content) const;
@@ -82,6 +92,7 @@ class sink_rows {
   bool has_transforms_;
   bool finds_truncations_;
   bool may_open_ = false;
+  type_header_reader types_;
   value_styler keys_;
   value_styler values_;
 };

@@ -1,12 +1,11 @@
 #include "connect/tasks/sink_values.hpp"
 
-#include <cstddef>
 #include <cstdint>
 #include <optional>
 #include <string>
 #include <utility>
-#include <vector>
 
+#include "connect/data/leaf_walk.hpp"
 #include "data/logical_types.hpp"
 #include "data/padded_decimals.hpp"
 #include "data/wrapped_rows.hpp"
@@ -43,30 +42,23 @@ value to_styled_leaf(const schema& given, const schema& styled, const value& one
   if (readable.kind() != value_kind::decimal) return readable;
   if (styled.type() == schema_type::string) return decimal_text(readable);
   // Each decimal of BSON has its own scale.
-  if (given.name() != decimal_name && styled.scale() == 0) return readable;
+  if (styled.scale() == 0) return readable;
   return parse_decimal(decimal_text(readable), styled.scale()).value_or(readable);
 }
 
-value to_styled_value(const schema& given, const schema& styled, const value& one) {
-  if (one.is_null() || given.is(styled)) return one;
-  if (styled.type() < schema_type::array) return to_styled_leaf(given, styled, one);
-  if (styled.type() == schema_type::map) {
-    std::vector<value::entry> entries(one.map_size());
-    for (std::size_t i = 0; i < entries.size(); ++i) {
-      entries[i] = {one.map_key(i), to_styled_value(given.items(), styled.items(), one.map_value(i))};
-    }
-    return value::map(entries);
+bool is_calendar_kind(data::logical_kind kind) {
+  using enum data::logical_kind;
+  return kind == date || kind == local_timestamp || kind == instant;
+}
+
+/// BSON has one type for dates and timestamps, and none for a time of day.
+schema typed_bson_leaf(const schema& type, data::logical_kind kind) {
+  if (kind == data::logical_kind::decimal) {
+    return type.name() == decimal_name && type.scale() != data::padded_decimal_scale ? type : schema::decimal(0);
   }
-  std::vector<value> items(one.items().begin(), one.items().end());
-  if (styled.type() == schema_type::array) {
-    for (value& item : items) item = to_styled_value(given.items(), styled.items(), item);
-    return value::array(items);
-  }
-  if (items.size() != given.field_count()) return one;
-  for (std::size_t i = 0; i < items.size(); ++i) {
-    items[i] = to_styled_value(given.field_type(i), styled.field_type(i), items[i]);
-  }
-  return value::structure(styled, items);
+  if (type.name() == date_name || type.name() == timestamp_name) return type;
+  if (is_calendar_kind(kind)) return schema::timestamp();
+  return type.type() == schema_type::string ? type : schema::string();
 }
 
 }  // namespace
@@ -74,11 +66,10 @@ value to_styled_value(const schema& given, const schema& styled, const value& on
 schema value_styler::styled_leaf(const schema& type) const {
   using enum data::logical_kind;
   data::logical_type logical = data::logical_type_of(type);
+  if (has_bson_dates_) return typed_bson_leaf(type, logical.kind);
   const bool has_typed_columns = fixes_scales_ && style_ == value_style::parquet;
   if (type.type() == schema_type::string) {
-    if (!has_typed_columns || (logical.kind != date && logical.kind != local_timestamp && logical.kind != instant)) {
-      return type;
-    }
+    if (!has_typed_columns || !is_calendar_kind(logical.kind)) return type;
     // Databases keep microseconds, and 64 bits of nanoseconds end in 2262.
     logical.fraction_digits = 6;
   }
@@ -112,28 +103,31 @@ schema value_styler::styled_leaf(const schema& type) const {
       .parameter("moldau.timestamp.zone", logical.kind == instant ? "UTC" : "");
 }
 
-schema value_styler::styled_schema(const schema& type) const {
+schema value_styler::styled_schema(const schema& type) {
   if (!type) return type;
-  schema out;
-  if (data::logical_type_of(type).kind != data::logical_kind::none) {
-    out = styled_leaf(type);
-    if (out.is(type)) return type;
-    out = out.optional(type.is_optional());
-  } else {
-    if (type.type() < schema_type::array) return type;
-    schema_parts parts = type.parts();
-    parts.items = styled_schema(type.items());
-    bool is_same = parts.items.is(type.items());
-    for (std::size_t i = 0; i < parts.fields.size(); ++i) {
-      parts.fields[i].second = styled_schema(type.field_type(i));
-      is_same &= parts.fields[i].second.is(type.field_type(i));
-    }
-    if (is_same) return type;
-    parts.default_value.reset();
-    out = schema(parts);
-  }
+  const bool is_leaf = data::logical_type_of(type).kind != data::logical_kind::none;
+  schema out = is_leaf ? styled_leaf(type)
+                       : replace_member_types(type, [this](const schema& member) { return styled_schema(member); });
+  if (out.is(type)) return type;
+  out = out.optional(type.is_optional());
   const auto instead = type.default_value();
-  return instead ? out.with_default(to_styled_value(type, out, *instead)) : out;
+  return instead ? out.with_default(styled_value(type, out, *instead)) : out;
+}
+
+value value_styler::to_bson_date(const schema& given, const value& one) {
+  auto time = data::read_time(data::logical_type_of(given), one);
+  if (!time || time->infinity != 0) return data::to_readable(given, one);
+  const std::int32_t finer_ns = time->nanoseconds % 1'000'000;
+  has_cut_times_ |= finer_ns != 0;
+  time->nanoseconds -= finer_ns;
+  const std::optional<std::int64_t> ms = time->count(3);
+  return ms ? value::timestamp(*ms) : data::to_readable(given, one);
+}
+
+value value_styler::styled_value(const schema& given, const schema& styled, const value& one) {
+  return convert_leaves(given, styled, one, [this](const schema& from, const schema& to, const value& leaf) {
+    return has_bson_dates_ && to.name() == timestamp_name ? to_bson_date(from, leaf) : to_styled_leaf(from, to, leaf);
+  });
 }
 
 bool value_styler::changes(const schema& type) {
@@ -149,7 +143,7 @@ void value_styler::apply(schema& type, value& content) {
   if (style_ == value_style::json) {
     if (type) content = data::to_readable(std::exchange(type, schema()), content);
   } else if (changes(type)) {
-    content = to_styled_value(given_, styled_, content);
+    content = styled_value(given_, styled_, content);
     type = styled_;
   }
 }

@@ -4,8 +4,10 @@
 
 #include <algorithm>
 
+#include "connect/converters/json_converter.hpp"
 #include "connect/tasks/topic_rules.hpp"
 #include "data/copy_marks.hpp"
+#include "data/opt_in_settings.hpp"
 
 namespace moldau::connect {
 namespace {
@@ -32,6 +34,11 @@ bool holds_truncation(const abi::record& made) {
   const value& content = value::borrowed(made.content);
   return content.kind() == value_kind::structure && content.type().name().ends_with(".Envelope") &&
          data::is_truncation(value::borrowed(made.key), content);
+}
+
+bool writes_readable_json(const named_converter& converter) {
+  const auto* const json = dynamic_cast<const json_converter*>(converter.by.get());
+  return json != nullptr && json->writes_readable_values();
 }
 
 }  // namespace
@@ -171,6 +178,8 @@ result<void> source_runner::open() {
   MOLDAU_TRY_ASSIGN(value_, make_converter(env_, "value.converter"));
   MOLDAU_TRY_ASSIGN(header_, make_converter(env_, "header.converter"));
   const settings with({}, env_.config);
+  describes_keys_ = with.flag(data::opt_in::type_headers) && writes_readable_json(key_);
+  describes_values_ = with.flag(data::opt_in::type_headers) && writes_readable_json(value_);
   // Some sources have a dead-letter topic of their own. A record that Kafka refuses can't reach it, so it isn't
   // skipped.
   for (const config_key& key : env_.connector->definition()) {
@@ -391,7 +400,9 @@ result<void> source_runner::convert_and_send(const abi::record& one, const abi::
     return {};
   }
   client::outgoing_record out{.topic = topic, .key = *key, .value = *content};
-  if (one.header_count > 0) out.headers = headers_;
+  if (one.header_count == 0) headers_.clear();
+  if (describes_keys_ || describes_values_) add_type_header(one);
+  out.headers = headers_;
   if (one.timestamp_ms >= 0) {
     out.timestamp_ms = one.timestamp_ms;
     topic_notes_.add_timestamp(topic, one.timestamp_ms);
@@ -419,6 +430,14 @@ result<bool> source_runner::convert_headers(const abi::record& one, const handle
     if (*bytes) headers_.back().value = header_bytes_.emplace_back(**std::move(bytes)).view();
   }
   return true;
+}
+
+void source_runner::add_type_header(const abi::record& one) {
+  const schema none;
+  const bool has_content = describes_values_ && !value::borrowed(one.content).is_null();
+  const std::string_view text = types_.describe(describes_keys_ ? schema::borrowed(one.key_type) : none,
+                                                has_content ? schema::borrowed(one.value_type) : none);
+  if (!text.empty()) headers_.push_back({type_header_name, as_bytes(text)});
 }
 
 void source_runner::drop(const abi::record& made) {

@@ -15,6 +15,7 @@
 #include "connect/tasks/errors.hpp"
 #include "connect/tasks/source_transactions.hpp"
 #include "connect/tasks/topic_notes.hpp"
+#include "connect/tasks/type_header.hpp"
 #include "moldau/client/producer.hpp"
 
 namespace moldau::connect {
@@ -106,6 +107,8 @@ class source_runner {
   [[nodiscard]] result<void> convert_and_send(const abi::record& one, const abi::record& made);
   /// Into `headers_`. False: the record is skipped.
   [[nodiscard]] result<bool> convert_headers(const abi::record& one, const handled_record& which);
+  /// Adds to `headers_`.
+  void add_type_header(const abi::record& one);
   [[nodiscard]] result<void> hand_over(const client::outgoing_record& out, const abi::record& made);
   [[nodiscard]] result<void> prepare_topic(const std::string& name);
   void drop(const abi::record& made);
@@ -139,6 +142,10 @@ class source_runner {
   named_converter key_;
   named_converter value_;
   named_converter header_;
+  /// Whether the keys and the values are plain JSON whose types go into a header.
+  bool describes_keys_ = false;
+  bool describes_values_ = false;
+  type_header_writer types_;
   std::optional<client::producer> producer_;
   /// Before `task_`, whose threads may use it.
   std::optional<source_transactions> transactions_;

@@ -160,7 +160,7 @@ TEST(ValueStyler, GivesADecimalWithoutAScaleOneAndNeverRounds) {
        {std::pair("1.5", "1.500000000000000000"), std::pair("0.1234567890123456789", "0.1234567890123456789")}) {
     schema type = row;
     value content = value::structure(row, {parse_decimal(given, 127).value()});
-    value_styler(value_style::unchanged, true).apply(type, content);
+    value_styler(sink_declaration{.needs_decimal_scale = true}).apply(type, content);
     EXPECT_EQ(type.field_type(0).scale(), 18);
     EXPECT_EQ(decimal_text(content["sum"]), expected);
   }
@@ -183,6 +183,22 @@ TEST(ValueStyler, KeepsMicrosecondsAndDecimalsWithoutAScale) {
     EXPECT_EQ(data::to_json(content), expected);
     EXPECT_TRUE(content.type().is(type));
   }
+}
+
+TEST(ValueStyler, MakesEveryTimestampABsonDateAndReportsLostDigits) {
+  value_styler styler(sink_declaration{.style = value_style::bson});
+  const auto style = [&](schema type, value content) {
+    styler.apply(type, content);
+    return content;
+  };
+  const schema local = schema::int64().named("io.debezium.time.MicroTimestamp");
+  const schema zoned = schema::string().named("io.debezium.time.ZonedTimestamp");
+  EXPECT_EQ(style(local, std::int64_t{2000}), value::timestamp(2));
+  EXPECT_EQ(style(zoned, "1970-01-01T01:00:01+01:00"), value::timestamp(1000));
+  EXPECT_EQ(style(zoned, "infinity"), value("infinity"));
+  EXPECT_FALSE(styler.has_cut_times());
+  EXPECT_EQ(style(local, std::int64_t{-1}), value::timestamp(-1));
+  EXPECT_TRUE(styler.has_cut_times());
 }
 
 }  // namespace
