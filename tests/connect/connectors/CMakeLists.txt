@@ -4,10 +4,14 @@ moldau_test(connectors.examples KIND faults UNITTEST test_examples PACKAGES test
 moldau_test(connectors.http KIND faults UNITTEST test_http TIMEOUT 300 ${common})
 moldau_test(connectors.datagen KIND faults UNITTEST test_datagen TIMEOUT 300 ${common})
 moldau_test(connectors.mqtt KIND faults UNITTEST test_mqtt PACKAGES test_mqtt ${common})
-foreach(suite edition guide whole_copy)
-  moldau_test(connectors.${suite} KIND cli SLOW UNITTEST test_${suite} NEEDS sql_engine PACKAGES test_databases TIMEOUT 600
-              ${common})
-endforeach()
+set(pipelines KIND cli SLOW NEEDS sql_engine PACKAGES test_databases TIMEOUT 600 ${common})
+moldau_test(connectors.edition ${pipelines}
+            UNITTEST test_edition_rows test_edition_copies test_edition_formats test_edition_operation test_edition_warnings)
+moldau_test(connectors.guide ${pipelines} UNITTEST test_guide)
+# They download MongoDB, and the second also MinIO, DuckDB and Iceberg's Java library.
+moldau_test(connectors.whole_copy ${pipelines} UNITTEST test_whole_copy.WholeCopy)
+moldau_test(connectors.whole_copy_pairs KIND interop UNITTEST test_whole_copy.EveryPair test_whole_copy.ToLakes
+            NEEDS sql_engine parquet PACKAGES test_databases test_java TIMEOUT 900 ${common})
 # It downloads chDB, which is large.
 moldau_test(connectors.clickhouse KIND interop UNITTEST test_clickhouse ${common}
             ENVIRONMENT MOLDAU_CLICKHOUSE_TESTS=$<TARGET_FILE:clickhouse_connector_tests>)

@@ -45,6 +45,12 @@ class PipelineTest(unittest.TestCase):
             "plugin.path": os.environ["MOLDAU_CONNECTORS"], "key.converter": None, "value.converter": None,
             **cls.worker_settings}))
 
+    @classmethod
+    def start_mariadb(cls):
+        cls.mariadb = databases.MariaDb()
+        cls.addClassCleanup(cls.mariadb.remove)
+        cls.mariadb.run("CREATE DATABASE shop; CREATE DATABASE copies;")
+
     def tool(self, *words, stdin=""):
         done = run(*words, stdin=stdin, bootstrap=self.broker.bootstrap)
         self.assertEqual(done.code, 0, done.err)
@@ -81,6 +87,9 @@ class PipelineTest(unittest.TestCase):
     def postgres_sink(self, topic, table):
         return self.jdbc("copies") | {"connector.class": "JdbcSink", "topics": topic, "table.name.format": table}
 
+    def mariadb_sink(self, topic, table):
+        return self.postgres_sink(topic, table) | {"connection.url": f"jdbc:mariadb://127.0.0.1:{self.mariadb.port}/copies"}
+
     def sqlite_sink(self, topic, table):
         return {"connector.class": "JdbcSink", "connection.url": f"jdbc:sqlite:{self.folder}/{table}.db", "topics": topic,
                 "table.name.format": table}
@@ -109,3 +118,21 @@ class PipelineTest(unittest.TestCase):
         """A last line without its end is still being written."""
         text = (self.folder / name).read_text("utf-8") if (self.folder / name).exists() else ""
         return [json.loads(line, parse_float=Decimal) for line in text.split("\n")[:-1]]
+
+    def produce(self, topic, *lines):
+        self.tool("produce", topic, stdin="".join(f"{line}\n" for line in lines))
+
+    def capture(self, table, columns, rows, more=None, topic_options=()):
+        self.postgres.run(f"CREATE TABLE {table} ({columns}); INSERT INTO {table} VALUES {rows}", "shop")
+        topic = f"{table}.public.{table}"
+        self.tool("topic", "create", topic, *topic_options)
+        self.create(f"{table}-source", self.capturing_source(table) | {"status.update.interval.ms": 200} | (more or {}))
+        return topic
+
+    def ids(self, table):
+        return sorted(row["id"] for row in self.postgres_rows(table))
+
+    def check(self, settings, *options):
+        file = self.folder / "checked.json"
+        file.write_text(json.dumps({"name": "checked", "config": {key: str(text) for key, text in settings.items()}}))
+        return run("connect", "check", file, *options, bootstrap=self.broker.bootstrap)

@@ -21,8 +21,8 @@ BLOCKS = {
     "entries": ("files.md", "multiline.start"), "parser": ("sql-transform.md", "parse,errors"),
     "rekey": ("transforms.md", "ValueToKey"), "dead_letters": ("runtime.md", "deadletterqueue"),
 }
-# tests/connect/test_commands.py, tests/sql/test_transform.py, tests/connect/test_exactly_once.py and test_edition.py run
-# these.
+# tests/connect/test_commands.py, tests/sql/test_transform.py, tests/connect/test_exactly_once.py and
+# test_edition_copies.py run these.
 RUN_ELSEWHERE = [("index.md", "name=numbers"), ("sql-transform.md", "transforms=large"),
                  ("exactly-once.md", "exactly.once"), ("cdc.md", "ByLogicalTableRouter")]
 
