@@ -134,7 +134,8 @@ class Formats(PipelineTest):
 
     def test_the_advice_for_a_decimal_that_the_registry_refuses_works(self):
         registry = {"value.converter.schema.registry.url": self.registry}
-        self.tool("schema", "compatibility", "rates.public.rates-value", "--set", "FULL", "--schema-registry", self.registry)
+        self.tool("schema", "compatibility", "rates.public.rates-value", "--set", "FULL",
+                  "--schema-registry", self.registry)
         topic = self.capture("rates", "id int PRIMARY KEY, rate numeric(4,2)", "(1, 2.5)",
                              registry | {"value.converter": "AvroConverter"})
         self.create("rates", self.postgres_sink(topic, "rates") | UPSERTS | registry)
