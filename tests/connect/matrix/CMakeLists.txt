@@ -10,7 +10,7 @@ set(common PROGRAM NEEDS python_binding READS python/moldau PACKAGES test_databa
            ENVIRONMENT MOLDAU_CONNECTORS=${CMAKE_BINARY_DIR}/lib/connectors
                        PYTHONPATH=${PROJECT_BINARY_DIR}/python:${PROJECT_SOURCE_DIR}/testing/python:${PROJECT_SOURCE_DIR})
 moldau_test(matrix.tutorial KIND cli SLOW UNITTEST test_tutorial ${common} READS docs/guide/streams README.md
-            NEEDS sql_engine)
+            NEEDS sql_engine moldau-view)
 moldau_test(matrix.first_pipelines KIND cli SLOW UNITTEST test_first_pipelines ${common} NEEDS sql_engine)
 list(APPEND common PACKAGES test_mqtt ENVIRONMENT MOLDAU_COPY_ROWS=$<TARGET_FILE:matrix_copy_rows>)
 moldau_test(matrix.light KIND cli SLOW UNITTEST test_matrix.Light ${common})
