@@ -269,6 +269,7 @@ result<application_plan> plan_application(std::shared_ptr<const topology> of, st
                                                 {"retention.ms", "-1"},
                                                 {"message.timestamp.type", "CreateTime"}}});
   }
+  for (const std::string& topic : parts.topics_loaded_first) out.table_loads.try_emplace(topic);
   for (const auto& [topic, stages] : find_table_loads(parts)) {
     for (const std::string& stage : stages)
       out.table_loads[out.topic_in_cluster(topic)].push_back(out.topic_in_cluster(stage));

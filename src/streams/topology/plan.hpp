@@ -45,7 +45,7 @@ struct application_plan {
   /// Topics that fill global stores.
   std::map<std::string, task_input, std::less<>> global_inputs;
   std::vector<planned_topic> internal_topics;
-  /// The result of `find_table_loads`, with the topics' names in the cluster.
+  /// The result of `find_table_loads`, and the topics of `load_first`, which have no stages. By the cluster's names.
   std::map<std::string, std::vector<std::string>> table_loads;
   /// The sources' regular expressions.
   std::vector<std::string> patterns;

@@ -43,6 +43,14 @@ bool is_loaded_first(const topology_parts& parts, const std::string& topic) {
          std::ranges::any_of(parts.repartitioned_tables, [&](const auto& each) { return each.second == topic; });
 }
 
+bool is_joined(const topology_parts& parts, const node_spec* stream, const node_spec* table) {
+  return std::ranges::any_of(parts.nodes, [&](const auto& each) {
+    const node_spec& join = each.second;
+    return !join.joined_table.empty() && (stream == nullptr || ancestors_of(parts, join).contains(stream)) &&
+           (table == nullptr || ancestors_of(parts, parts.at(join.joined_table)).contains(table));
+  });
+}
+
 bool joins_snapshot_of_stream(const topology_parts& parts, const node_spec& join) {
   if (!parts.loads_tables_first.value_or(false) || join.joined_table.empty()) return false;
   const node_spec* table = &parts.at(join.joined_table);

@@ -18,6 +18,10 @@ namespace moldau::streams {
 /// Whether this is the input topic of a table with `load_first`.
 [[nodiscard]] bool is_loaded_first(const topology_parts& parts, const std::string& topic);
 
+/// Whether a join in the sub-topology of these sources looks up the records of `stream` in a table that `table` feeds.
+/// Null stands for any source.
+[[nodiscard]] bool is_joined(const topology_parts& parts, const node_spec* stream, const node_spec* table);
+
 /// Whether `builder_options::load_tables_first` applies to the table of this join, which `to_table` has made of a
 /// stream. Such a table stays in the order of time, and its watermark holds the join's stream until its snapshot has
 /// ended.

@@ -63,6 +63,32 @@ TEST_F(SnapshotJoin, LoadFirstIsRefusedWhereItHasNoEffect) {
   EXPECT_THAT(flow_.graph()->check().error().message, ::testing::HasSubstr("read no other topic"));
 }
 
+TEST(LoadFirst, ARecordWaitsForAnEarlierChangeOnAnotherBroker) {
+  using namespace std::chrono_literals;
+  for (const bool has_watermarks : {false, true}) {
+    moldau::testing::sim::simulator world(1);
+    streams_world cluster(world, 3);
+    simulated_instance& instance = cluster.add_instance();
+    cluster.get(cluster.admin().create_topics({{.name = "orders", .assignments = {{broker_id(1)}}},
+                                               {.name = "out", .assignments = {{broker_id(1)}}},
+                                               {.name = "products", .assignments = {{broker_id(2)}}}}));
+    builder flow({.watermarks = has_watermarks, .load_tables_first = true});
+    const auto products = flow.table<std::string, std::string>("products");
+    flow.stream<std::string, std::string>("orders").join(products, std::plus<std::string>()).to("out");
+    cluster.write("products", {{"k", "old"}});
+    instance.start(flow, cluster.options());
+    // The table becomes idle.
+    cluster.live(20s);
+    world.net().block(cluster.brokers().at(1).host(), instance.host());
+    cluster.write("products", {{"k", "new"}});
+    cluster.write("orders", {{"k", "order "}});
+    cluster.live(500ms);
+    world.net().heal_all();
+    ASSERT_TRUE(cluster.await([&] { return !cluster.read("out").empty(); }));
+    EXPECT_EQ(cluster.read("out").front().value, "order new") << has_watermarks;
+  }
+}
+
 /// A product changes every two hours, and is then deleted. Its orders reach the join only after all of that.
 class BacklogJoin : public ::testing::Test {
  protected:

@@ -7,7 +7,6 @@
 #include "base/assert.hpp"
 #include "streams/runtime/checks/store_formats.hpp"
 #include "streams/runtime/task/failures.hpp"
-#include "streams/runtime/time/table_loader.hpp"
 #include "streams/runtime/topics/abandoned_topics.hpp"
 #include "streams/state/big_endian.hpp"
 #include "streams/state/saturated.hpp"
@@ -41,10 +40,6 @@ std::uint32_t partition_time_key() {
   return operator_key(" partition time");
 }
 
-bool is_loading_table(const task_queue& queue) {
-  return (queue.load && !queue.load->is_catch_up) || !queue.has_passed_initial_end();
-}
-
 std::string_view policy_name(failed_step at) {
   if (at == failed_step::read) return "on_read_error";
   return at == failed_step::process ? "on_processing_error" : "on_write_error";
@@ -72,8 +67,10 @@ result<std::unique_ptr<live_task>> live_task::open(task_id id, thread_services& 
     return fail(errc::invalid_argument,
                 fmt::format("the processors of task {} can't be made: {}", to_string(id), current_exception_text()));
   }
-  if (with.plan.parts().watermark_idle_ms)
-    out->order_.emplace(with, *out->core_, out->watermarks_.emplace(with, *out->core_));
+  if (with.plan.parts().watermark_idle_ms) out->watermarks_.emplace(with, *out->core_);
+  if (out->watermarks_ || !with.plan.table_loads.empty()) {
+    out->order_.emplace(with, *out->core_, out->watermarks_ ? &*out->watermarks_ : nullptr);
+  }
   if (out->storage_failure_) out->core_->fail(*out->storage_failure_);
   return out;
 }
@@ -118,19 +115,6 @@ store_parts live_task::parts_of(task_id task, const store_spec& store) {
 void live_task::add_input(const topic_partition& partition, const client::committed_offset& start, offset end) {
   const std::string topic = with_.plan.input_of(partition.topic).value().topic;
   queues_.try_emplace(partition, *core_->find_input(topic), partition, start, end);
-  if (with_.plan.parts().topics_loaded_first.contains(topic)) first_queues_.push_back(&queues_.at(partition));
-  if (const auto load = with_.plan.table_loads.find(partition.topic); load != with_.plan.table_loads.end()) {
-    first_queues_.push_back(&queues_.at(partition));
-    queues_.at(partition).load = {.stages = load->second};
-  }
-  if (std::ranges::count(first_queues_, &queues_.at(partition)) == 0 &&
-      joins_loaded_table(with_.plan, static_cast<std::size_t>(id().subtopology))) {
-    // The first load covers the records that exist by now.
-    queues_.at(partition).barrier = {.open_until = end, .requested = end};
-  }
-  // A topic must not hold back its own stages.
-  std::ranges::sort(first_queues_, {},
-                    [](const task_queue* queue) { return queue->load ? queue->load->stages.size() : 0; });
   if (!with_.is_exactly_once()) core_->find_input(topic)->replay_end = end;
   if (watermarks_) queues_.at(partition).progress = &watermarks_->add_input(topic);
   offset_metadata times = read_offset_metadata(start.metadata);
@@ -232,7 +216,7 @@ void live_task::start() {
   checkpoint();
   storage_->set_restoring(false);
   if (order_ && !failure()) order_->start();
-  if (watermarks_) watermarks_->update();
+  if (watermarks_) watermarks_->start();
   if (!failure()) core_->start();
   // A reset must take effect only once.
   if (was_reset_) commit_all_partitions();
@@ -253,10 +237,6 @@ task_queue* live_task::choose_queue() {
   // Most tasks read one topic.
   if (queues_.size() == 1) return queues_.begin()->second.buffered() > 0 ? &queues_.begin()->second : nullptr;
   if (!has_records()) return nullptr;
-  for (task_queue* queue : first_queues_) {
-    if (queue->buffered() > 0) return queue;
-    if (is_loading_table(*queue)) return nullptr;
-  }
   const rt::duration idle_max = std::chrono::milliseconds(with_.options.task_idle_max_ms);
   for (auto& [partition, queue] : queues_) {
     const record_view* head = queue.head();
@@ -277,16 +257,11 @@ task_queue* live_task::choose_queue() {
       }
     }
   }
-  return oldest != nullptr && oldest->barrier && oldest->is_at_barrier() ? nullptr : oldest;
-}
-
-bool live_task::is_loading_tables() const {
-  return std::ranges::any_of(first_queues_,
-                             [](const task_queue* queue) { return queue->buffered() > 0 || is_loading_table(*queue); });
+  return oldest;
 }
 
 bool live_task::process_sorted_record() {
-  task_queue* const queue = is_loading_tables() ? nullptr : order_->find_due();
+  task_queue* const queue = order_->find_due();
   if (queue == nullptr) return false;
   const stored_record stored{.store = task::source_of(queue->from()).order.waiting_store,
                              .bytes = order_->take_due(*queue).record};
@@ -300,7 +275,7 @@ bool live_task::process_sorted_record() {
 void live_task::finish_record() {
   ++with_.counts.records.processed;
   late_node_ = {};
-  core_->punctuate();
+  core_->punctuate(/*is_up_to_date=*/false);
   if (watermarks_ && ++processed_ % records_per_watermark == 0) watermarks_->update();
 }
 
@@ -310,7 +285,7 @@ bool live_task::process_next() {
     return true;
   }
   if (failure() || refusal_) return false;
-  if (order_ && process_sorted_record()) return true;
+  if (watermarks_ && process_sorted_record()) return true;
   task_queue* queue = choose_queue();
   if (queue == nullptr) return false;
   // Also without `watermarks_`, since an earlier version of the program may have sent them.
@@ -320,7 +295,7 @@ bool live_task::process_next() {
   }
   if (!check_key(*queue)) return false;
   if (watermarks_) watermarks_->note_record(*queue->progress);
-  const bool waits = order_ && order_->set_aside(*queue);
+  const bool waits = watermarks_ && order_->set_aside(*queue);
   if (!waits) {
     output_.set_source(&queue->head_batch(), queue->head());
     core_->process(queue->from(), queue->partition().partition, *queue->head());
@@ -377,15 +352,19 @@ void live_task::commit_all_partitions() {
   for (auto& [partition, queue] : queues_) queue.touch();
 }
 
-void live_task::tick_watermarks(rt::time_point now) {
+bool live_task::has_no_due_record() const {
+  return std::ranges::all_of(queues_, [](const auto& each) {
+    const task_queue& queue = each.second;
+    return queue.progress->waiting_since_ms || (queue.buffered() == 0 && queue.is_at_end());
+  });
+}
+
+void live_task::tick(rt::time_point now) {
+  core_->punctuate(!watermarks_ || watermarks_->check_up_to_date(has_no_due_record()));
   if (core_->has_released_records() && !failure()) follow_watermarks();
   if (!watermarks_ || failure()) return;
   order_->note_ended_snapshots();
-  const auto has_no_due_record = [](const auto& each) {
-    const task_queue& queue = each.second;
-    return queue.progress->waiting_since_ms || (queue.buffered() == 0 && queue.is_at_end());
-  };
-  if (std::ranges::all_of(queues_, has_no_due_record)) watermarks_->note_caught_up();
+  if (has_no_due_record()) watermarks_->note_caught_up();
   if (!watermarks_->is_due(now)) return;
   follow_watermarks();
   send_watermarks();
@@ -515,7 +494,7 @@ void live_task::before_commit() {
   // The caches may not be empty again before the next commit.
   if (had_cached_results) send_watermarks();
   if (note_waiting_records(with_.plan.parts(), core_->holds_records(), formats_)) commit_all_partitions();
-  if (order_) note_sorted_records();
+  if (watermarks_) note_sorted_records();
   const operator_times& times = core_->times_of_operators();
   // Twice as many always fit.
   constexpr std::size_t few_operators = 100;

@@ -86,8 +86,9 @@ class live_task final : task_surroundings {
 
   /// Processes the next record, if one may be. Results that are due come first, a few at each call.
   bool process_next();
-  /// Between two records: sends the watermarks that are due, and lets the wall clock close windows.
-  void tick_watermarks(rt::time_point now);
+  /// Between two records: fires the timers and sends the watermarks that are due, and lets the wall clock close
+  /// windows.
+  void tick(rt::time_point now);
   /// With watermarks: whether the partition is idle if the brokers have no more of it.
   [[nodiscard]] bool is_quiet(const task_queue& queue) const {
     return queue.buffered() == 0 && watermarks_->is_quiet(*queue.progress);
@@ -161,8 +162,6 @@ class live_task final : task_surroundings {
   [[nodiscard]] burst_timer* bursts() override { return &with_.bursts; }
 
   [[nodiscard]] task_queue* choose_queue();
-  /// Whether `load_first` holds the other inputs.
-  [[nodiscard]] bool is_loading_tables() const;
   /// Returns false if no record of `order_` is due.
   bool process_sorted_record();
   void finish_record();
@@ -175,6 +174,8 @@ class live_task final : task_surroundings {
   void commit_all_partitions();
   void note_sorted_records();
   [[nodiscard]] bool has_records() const;
+  /// With watermarks: whether the task has processed all its input, but for records that wait.
+  [[nodiscard]] bool has_no_due_record() const;
   [[nodiscard]] bool has_due_results() const { return core_->has_new_watermarks() || core_->has_due_results(); }
   [[nodiscard]] encoded_offset_metadata encode_metadata(const task_queue& queue) const;
   [[nodiscard]] std::string metadata_of(const task_queue& queue) const;
@@ -197,8 +198,6 @@ class live_task final : task_surroundings {
   std::map<std::string, row_map*> rows_;
   std::map<std::string, logged_store> logs_;
   std::map<topic_partition, task_queue> queues_;
-  /// The queues of `load_first`.
-  std::vector<task_queue*> first_queues_;
   store_formats formats_;
   std::optional<watermarks> watermarks_;
   std::optional<input_order> order_;

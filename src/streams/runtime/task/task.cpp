@@ -231,7 +231,7 @@ void task::process(input& from, partition_id partition, const record_view& recor
   record_ = nullptr;
 }
 
-void task::punctuate() {
+void task::punctuate(bool is_up_to_date) {
   if (timers_.empty()) return;
   for (const time_kind clock : {time_kind::stream, time_kind::wall_clock}) {
     const std::int64_t now_ms = clock == time_kind::stream ? stream_time_ms_ : around_.wall_clock_ms();
@@ -239,6 +239,7 @@ void task::punctuate() {
     for (std::size_t i = 0; i < timers_.size() && !failure_ && !has_due_results(); ++i) {
       const std::shared_ptr<timer> each = timers_[i];
       if (each->is_cancelled || each->clock != clock || now_ms < each->next_ms) continue;
+      if (each->waits_for_input && !is_up_to_date) continue;
       each->next_ms = add_saturated(now_ms - (now_ms - each->next_ms) % each->every_ms, each->every_ms);
       try {
         each->what(now_ms);
@@ -249,6 +250,11 @@ void task::punctuate() {
     }
   }
   std::erase_if(timers_, [](const auto& each) { return each->is_cancelled; });
+}
+
+bool task::has_waiting_timer() const {
+  return std::ranges::any_of(
+      timers_, [&](const auto& each) { return each->waits_for_input && each->next_ms <= around_.wall_clock_ms(); });
 }
 
 void task::update_watermarks(std::int64_t idle_before_ms) {

@@ -144,8 +144,11 @@ class task {
   /// it. Valid until the next call.
   [[nodiscard]] static bytes_view rewrite_key(const input& from, bytes_view key);
   [[nodiscard]] static const node_spec& source_of(const input& from);
-  /// Calls the punctuations that are due, unless results are paused.
-  void punctuate();
+  /// Calls the punctuations that are due, unless results are paused. With watermarks, the wall-clock timers of the
+  /// program's processors wait for a call with `is_up_to_date`.
+  void punctuate(bool is_up_to_date = true);
+  /// Whether a timer is due that waits for such a call.
+  [[nodiscard]] bool has_waiting_timer() const;
   /// Passes the inputs' watermarks on to the nodes. The argument is that of `operator_watermarks::update`.
   void update_watermarks(std::int64_t idle_before_ms = INT64_MAX);
   /// Whether an update has changed anything that `announce_watermark` has yet to finish.

@@ -186,6 +186,7 @@ std::shared_ptr<punctuation> task_node::schedule(std::chrono::milliseconds every
   timer->every_ms = std::max<std::int64_t>(every.count(), 1);
   timer->next_ms = clock == time_kind::stream ? 0 : add_saturated(wall_clock_ms(), timer->every_ms);
   timer->what = std::move(what);
+  timer->waits_for_input = spec_.is_user_processor && task_.parts_.watermark_idle_ms.has_value();
   task_.timers_.push_back(timer);
   return timer;
 }

@@ -186,6 +186,8 @@ struct task::timer final : punctuation {
   std::int64_t next_ms = 0;
   std::function<void(std::int64_t)> what;
   bool is_cancelled = false;
+  /// As `task::punctuate` describes.
+  bool waits_for_input = false;
 
   void cancel() override { is_cancelled = true; }
 };

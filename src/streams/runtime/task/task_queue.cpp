@@ -16,11 +16,6 @@ std::size_t bytes_in(const client::record_batch& batch) {
 }  // namespace
 
 void task_queue::add(client::record_batch batch) {
-  if (barrier && batch.size() > 0 && batch.records().front().offset < next_fetched_) {
-    // The partition was truncated, so its offsets now belong to newer records.
-    barrier->requested = std::min(barrier->requested, batch.records().front().offset);
-    barrier->open_until = std::min(barrier->open_until, barrier->requested);
-  }
   next_fetched_ = batch.next_offset();
   end_ = batch.high_watermark();
   is_at_end_ = next_fetched_ >= end_;
@@ -31,11 +26,6 @@ void task_queue::add(client::record_batch batch) {
   buffered_ += batch.size();
   buffered_bytes_ += bytes_in(batch);
   batches_.push_back(std::make_shared<const client::record_batch>(std::move(batch)));
-}
-
-bool task_queue::is_at_barrier() const {
-  const record_view* const next = head();
-  return barrier && next != nullptr && next->offset >= barrier->open_until && !is_watermark(*next);
 }
 
 std::int64_t task_queue::head_time_ms(const task& of) const {

@@ -3,12 +3,9 @@
 #include <algorithm>
 #include <cstdint>
 #include <deque>
-#include <map>
 #include <memory>
 #include <optional>
-#include <string>
 #include <utility>
-#include <vector>
 
 #include "moldau/client/consumer.hpp"
 #include "rt/world.hpp"
@@ -18,25 +15,6 @@
 
 namespace moldau::streams {
 
-/// The progress of `table_loader` with one partition of a repartition topic.
-struct table_load {
-  /// The topics before it that the group has yet to commit, and the ends of the first when they were first requested.
-  std::vector<std::string> stages;
-  std::map<topic_partition, offset> stage_ends = {};
-  /// The end of this partition once all stages were committed.
-  std::optional<offset> end = {};
-  /// The table has been loaded before, so only records behind a `table_barrier` wait.
-  bool is_catch_up = false;
-  std::optional<rt::time_point> next_warning = {};
-};
-
-/// Keeps a stream's records from overtaking the table changes that are still on their way through internal topics.
-struct table_barrier {
-  /// The task has fetched all table changes that were written before the records below this offset.
-  offset open_until;
-  /// Becomes `open_until` when the task's current loads end.
-  offset requested;
-};
 struct input_progress;
 struct ordered_input;
 
@@ -62,8 +40,6 @@ class task_queue {
   [[nodiscard]] std::int64_t head_time_ms(const task& of) const;
   /// Keeps the head alive.
   [[nodiscard]] const std::shared_ptr<const client::record_batch>& head_batch() const { return batches_.front(); }
-  /// Whether the head must wait until the task's tables have caught up.
-  [[nodiscard]] bool is_at_barrier() const;
   /// The head has been processed.
   void pop();
 
@@ -115,11 +91,9 @@ class task_queue {
   /// Set by the task that adds the queue.
   std::optional<partition_check> placement = {};
   std::optional<key_check> keys = {};
-  /// The other inputs of the task wait while this is set.
-  std::optional<table_load> load = {};
-  std::optional<table_barrier> barrier = {};
-  /// Both are null without watermarks.
+  /// Null without watermarks.
   input_progress* progress = nullptr;
+  /// Null if the program has neither watermarks nor a table with `load_first`.
   ordered_input* order = nullptr;
 
  private:

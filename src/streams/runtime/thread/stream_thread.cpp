@@ -168,17 +168,17 @@ rt::task<result<void>> stream_thread::work() {
   table_loader tables(with_, tasks_, *consumer_, *admin_);
   bool is_busy = false;
   while (!stopping_.stop_requested()) {
-    MOLDAU_CO_TRY(co_await read(is_busy));
+    MOLDAU_CO_TRY(co_await read(is_busy || tables.is_awaited()));
     MOLDAU_CO_TRY(co_await update_membership());
     if (!session_->is_safe(with_.home.now())) co_await session_->refresh();
     MOLDAU_CO_TRY(co_await open_tasks());
     MOLDAU_CO_TRY(co_await restorer_->read(is_busy ? milliseconds(0) : idle_wait()));
     MOLDAU_CO_TRY(co_await start_restored());
-    const bool checks_tables = tables.is_due();
-    if (checks_tables) co_await tables.check(assignment_number_);
+    const bool checks_stages = tables.is_due();
+    if (!with_.plan.table_loads.empty()) co_await tables.check(assignment_number_, checks_stages);
     MOLDAU_CO_TRY_ASSIGN(is_busy, co_await process());
     // Other threads may wait until a table's markers are committed, even while this one is busy.
-    if (!is_busy || checks_tables) {
+    if (!is_busy || checks_stages) {
       co_await find_ends();
       co_await skip_markers();
     }
@@ -344,10 +344,7 @@ rt::task<result<bool>> stream_thread::process() {
         ++records;
         now = with_.home.now();
       }
-      if (session_->is_safe(now)) {
-        task.core().punctuate();
-        task.tick_watermarks(now);
-      }
+      if (session_->is_safe(now)) task.tick(now);
     }
     uncommitted_bytes += task.uncommitted_bytes();
     if (records > 0) slot.active_at = now;

@@ -5,6 +5,7 @@
 
 #include "streams/runtime/task/failures.hpp"
 #include "streams/runtime/thread/stream_thread.hpp"
+#include "streams/runtime/time/table_loader.hpp"
 
 /// From the consumer to the tasks' queues.
 namespace moldau::streams {
@@ -113,6 +114,7 @@ result<void> stream_thread::enqueue(client::record_batch batch) {
       return {};
     }
     with_.warn("{}", what);
+    if (!is_trimmed && queue.order != nullptr) queue.order->forget_loads();
   }
   queue.add(std::move(batch));
   return {};
@@ -159,7 +161,7 @@ rt::task<void> stream_thread::confirm_ends() {
 
 rt::task<void> stream_thread::skip_markers() {
   // `table_loader` waits until the commits have passed the markers too.
-  const bool is_needed = with_.is_exactly_once() || !with_.plan.table_loads.empty();
+  const bool is_needed = with_.is_exactly_once() || has_table_stages(with_.plan);
   if (!is_needed || with_.home.now() < next_marker_check_) co_return;
   // A busy partition gets past its markers with its next record.
   const auto is_idle = [](const task_queue& queue) { return queue.buffered() == 0 && queue.is_at_end(); };

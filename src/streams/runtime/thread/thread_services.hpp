@@ -4,6 +4,7 @@
 
 #include <atomic>
 #include <memory>
+#include <set>
 #include <string_view>
 #include <utility>
 
@@ -69,6 +70,8 @@ struct thread_services {
   record_cache_budget record_caches = {};
   burst_timer bursts = {};
   late_records late = {};
+  /// With watermarks: the tasks that the thread has run so far. An outage starts them again.
+  std::set<task_id> started_tasks = {};
 
   [[nodiscard]] bool is_exactly_once() const { return options.guarantee == guarantee::exactly_once; }
 

@@ -1,12 +1,16 @@
 #include "streams/runtime/time/input_order.hpp"
 
 #include <algorithm>
+#include <tuple>
 
 #include "streams/runtime/topics/offset_metadata.hpp"
 #include "streams/topology/table_loads.hpp"
 
 namespace moldau::streams {
 namespace {
+
+/// The watermark of a table that is loading.
+constexpr std::int64_t minus_infinity_ms = INT64_MIN;
 
 /// Of the operator times that hold the two parts of `waiting_records::last_taken`.
 std::uint32_t taken_time_key() {
@@ -23,13 +27,34 @@ std::int64_t writers_limit_ms(const task_queue& queue) {
   return mark.is_idle && queue.buffered() == 0 ? watermark::unlimited_ms : mark.limit_ms;
 }
 
+/// Whether the input waits until the other has been loaded. Among loaded topics, one must not hold back its own stages,
+/// and one whose records are looked up in a table should wait for that table.
+bool waits_for_load(const application_plan& plan, const task_queue& input, const task_queue& other) {
+  const auto place_of = [&](const task_queue& queue) {
+    const std::string& topic = queue.partition().topic;
+    return std::tuple(plan.table_loads.at(topic).size(),
+                      is_joined(plan.parts(), &task::source_of(queue.from()), nullptr), topic);
+  };
+  return plan.table_loads.contains(other.partition().topic) &&
+         (!plan.table_loads.contains(input.partition().topic) || place_of(other) < place_of(input));
+}
+
 }  // namespace
+
+void ordered_input::forget_loads() {
+  for (input_wait& wait : waits) {
+    if (!wait.loaded_until || wait.loading_until == offset(INT64_MAX)) continue;
+    wait.loading_until = offset(0);
+    wait.loaded_until = std::min(*wait.loaded_until, wait.loading_until);
+  }
+}
 
 void input_order::add_input(task_queue& queue, operator_times& committed) {
   ordered_input& added = inputs_.emplace_back(ordered_input{.queue = &queue});
   queue.order = &added;
-  queue.progress->initial_end = queue.initial_end();
-  added.holds_joins_during_snapshot = reads_snapshot_of_stream(with_.plan.parts(), task::source_of(queue.from()));
+  if (watermarks_ != nullptr) queue.progress->initial_end = queue.initial_end();
+  added.holds_joins_during_snapshot =
+      watermarks_ != nullptr && reads_snapshot_of_stream(with_.plan.parts(), task::source_of(queue.from()));
   const auto time = committed.extract(taken_time_key());
   const auto number = committed.extract(taken_offset_key());
   if (time && number) added.committed_place = {.time_ms = time.mapped().time_ms, .number = number.mapped().time_ms};
@@ -37,16 +62,29 @@ void input_order::add_input(task_queue& queue, operator_times& committed) {
   if (!plan.waiting_store.empty())
     added.sorted = &dynamic_cast<waiting_records&>(*task_.find_store(plan.waiting_store));
 
-  const auto add_wait = [](ordered_input& input, const ordered_input& other) {
-    const auto& awaited = task::source_of(input.queue->from()).order.awaited_sources;
-    const auto found = awaited.find(task::source_of(other.queue->from()).name);
-    if (found != awaited.end()) input.awaited.emplace_back(&other, found->second);
-  };
   for (ordered_input& other : inputs_) {
     if (&other == &added) continue;
     add_wait(added, other);
     add_wait(other, added);
   }
+}
+
+void input_order::add_wait(ordered_input& input, ordered_input& other) const {
+  const node_spec& source = task::source_of(input.queue->from());
+  const node_spec& other_source = task::source_of(other.queue->from());
+  const auto planned = source.order.awaited_sources.find(other_source.name);
+  const bool follows_time = planned != source.order.awaited_sources.end();
+  const bool is_loaded = waits_for_load(with_.plan, *input.queue, *other.queue);
+  if (!follows_time && !is_loaded) return;
+  input_wait& wait = input.waits.emplace_back(input_wait{
+      .from = &input, .awaited = &other, .follows_time = follows_time, .is_table = follows_time && planned->second});
+  if (!is_loaded) return;
+  wait.loaded_until = no_offset;
+  // Only a stream that joins the table needs it to be loaded again for later records.
+  const bool is_stream = is_joined(with_.plan.parts(), &source, &other_source);
+  wait.loading_until = is_stream ? input.queue->initial_end() : offset(INT64_MAX);
+  other.load_waits.push_back(&wait);
+  other.load = {.stages = with_.plan.table_loads.at(other.queue->partition().topic)};
 }
 
 void input_order::start() {
@@ -81,24 +119,39 @@ std::int64_t input_order::next_time_ms(const ordered_input& input) const {
   return std::max(queue.from().time_ms, progress.wall_clock_ms);
 }
 
-bool input_order::have_others_reached(const ordered_input& input, std::int64_t time_ms) const {
-  return std::ranges::all_of(input.awaited, [&](const auto& each) {
-    const auto& [other, is_table] = each;
-    if (is_table && other->holds_joins_during_snapshot && !other->queue->progress->has_snapshot_ended) return false;
-    return is_table ? next_time_ms(*other) > time_ms : next_time_ms(*other) >= time_ms;
-  });
+std::int64_t input_order::watermark_of(const input_wait& wait, offset record) const {
+  const ordered_input& other = *wait.awaited;
+  // The changes that have been fetched belong to the snapshot too.
+  const bool loads_topic = wait.loaded_until && (record >= *wait.loaded_until || other.queue->buffered() > 0);
+  const bool loads_stream =
+      wait.is_table && other.holds_joins_during_snapshot && !other.queue->progress->has_snapshot_ended;
+  if (loads_topic || loads_stream) return minus_infinity_ms;
+  if (!wait.follows_time) return watermark::unlimited_ms;
+  // A table's change goes before a record with the same time.
+  return next_time_ms(other) - (wait.is_table ? 1 : 0);
+}
+
+bool input_order::may_go(const ordered_input& input, std::int64_t time_ms, offset record) const {
+  return std::ranges::all_of(input.waits,
+                             [&](const input_wait& each) { return watermark_of(each, record) >= time_ms; });
 }
 
 bool input_order::must_wait(task_queue& queue) {
   const ordered_input& input = *queue.order;
-  if (input.awaited.empty() || queue.head_time_ms(task_) < 0) return false;
+  if (input.waits.empty() || queue.head_time_ms(task_) < 0) return false;
+  const offset record = queue.head()->offset;
+  if (watermarks_ == nullptr) return !may_go(input, queue.head_time_ms(task_), record);
   input_progress& progress = *queue.progress;
-  watermarks_.note_record(progress);
-  // If the store's first record waits only for other inputs, more records would just fill the store.
-  if (input.sorted != nullptr) return !input.sorted->is_empty() && input.sorted->first_ms() <= writers_limit_ms(queue);
+  watermarks_->note_record(progress);
+  if (input.sorted != nullptr) {
+    // A late record passes the store by, so no record enters while a watermark is held.
+    if (!may_go(input, minus_infinity_ms + 1, record)) return true;
+    // If the store's first record waits only for other inputs, more records would just fill the store.
+    return !input.sorted->is_empty() && input.sorted->first_ms() <= writers_limit_ms(queue);
+  }
   // A busy input would never reach a timestamp from the future.
   const std::int64_t time_ms = std::min(queue.head_time_ms(task_), progress.waiting_since_ms.value_or(INT64_MAX));
-  if (have_others_reached(input, time_ms)) return false;
+  if (may_go(input, time_ms, record)) return false;
   if (!progress.waiting_since_ms) progress.waiting_since_ms = with_.home.wall_ms();
   return true;
 }
@@ -126,7 +179,7 @@ task_queue* input_order::find_due() {
     input.erasable.clear();
     if (input.sorted->is_empty()) continue;
     const std::int64_t time_ms = input.sorted->first_ms();
-    if (time_ms <= writers_limit_ms(*input.queue) && have_others_reached(input, time_ms)) {
+    if (time_ms <= writers_limit_ms(*input.queue) && may_go(input, time_ms, no_offset)) {
       if (earliest == nullptr || time_ms < earliest->sorted->first_ms()) earliest = &input;
     } else if (std::optional<std::int64_t>& since_ms = input.queue->progress->waiting_since_ms; !since_ms) {
       since_ms = with_.home.wall_ms();

@@ -1,6 +1,5 @@
 #pragma once
 
-#include <cstddef>
 #include <cstdint>
 #include <map>
 #include <set>
@@ -15,32 +14,38 @@
 
 namespace moldau::streams {
 
-/// Whether the sub-topology joins a stream with a table that comes from one of the plan's `table_loads`.
-[[nodiscard]] bool joins_loaded_table(const application_plan& plan, std::size_t subtopology);
+/// Whether a table with `load_first` lies behind an internal topic.
+[[nodiscard]] bool has_table_stages(const application_plan& plan);
 
-/// `load_first` for a table behind a repartition topic. At the start, that topic's end says nothing, because the tasks
-/// that fill it may not have begun. So a task's other inputs wait for two things, in this order:
+/// Finds out when a table with `load_first` has its snapshot: all changes that were written before a record of another
+/// input. It holds and releases no record, but only sets `input_wait::loaded_until` for the table's watermark.
 ///
-/// 1. The group has committed the table's own topic as far as it reached when the task started. Then, one after the
-///    other, it has committed each internal topic in between as far as that reached by then.
-/// 2. The task has fetched the repartition topic as far as it reached after that commit.
+/// A load begins at a task's start, and again when a stream that joins the table has a newer record. It has two steps:
 ///
-/// A task that joins a stream with such a table repeats both steps whenever the stream reaches its `table_barrier`.
+/// 1. Behind internal topics, the table's end says nothing until their writers have caught up. So the group must have
+///    committed the table's own topic as far as it reached, and then each internal topic in between.
+/// 2. The task has fetched the table's partition as far as it reached after that.
 class table_loader {
  public:
   table_loader(thread_services& with, task_set& tasks, client::consumer& member, client::admin& admin);
 
+  /// Whether it is time to check the stages.
   [[nodiscard]] bool is_due() const { return !with_.plan.table_loads.empty() && with_.home.now() >= next_check_; }
-  /// Ends each `task_queue::load` that is complete. Call it on the thread's loop, when all polled records are queued.
-  rt::task<void> check(std::uint64_t assignment_number);
+  /// Whether a record waits for a load that the next `check` begins.
+  [[nodiscard]] bool is_awaited() const;
+  /// Begins and ends loads. Call it on the thread's loop, when all polled records are queued. Tables with stages are
+  /// checked only if that `is_due`.
+  rt::task<void> check(std::uint64_t assignment_number, bool is_due);
 
  private:
+  [[nodiscard]] std::vector<ordered_input*> find_tables(bool with_stages) const;
   /// Other tasks wait for these commits, also in other instances.
   void hurry_commits(bool is_awaited);
-  void warn_if_overdue(const std::string& stage, const std::vector<task_queue*>& queues, const result<void>& outcome);
-  /// These queues all wait for `stage`, or for no stage if it is empty.
-  rt::task<result<void>> advance(std::string stage, std::vector<task_queue*> queues);
-  rt::task<result<void>> pass_stage(std::string stage, std::vector<task_queue*> queues);
+  void warn_if_overdue(const std::vector<ordered_input*>& tables, const result<void>& outcome) const;
+  rt::task<result<void>> advance(std::vector<ordered_input*> tables, bool is_due);
+  /// The two steps, each for the tables that wait for one topic.
+  rt::task<result<void>> pass_stage(std::string stage, std::vector<ordered_input*> tables);
+  rt::task<result<void>> reach_ends(std::vector<ordered_input*> tables, bool is_due);
   rt::task<result<std::map<topic_partition, offset>>> find_ends(std::vector<topic_partition> partitions);
 
   thread_services& with_;
@@ -50,6 +55,7 @@ class table_loader {
   /// The stages whose commits a stream may wait for at any time.
   std::set<std::string> joined_stages_;
   std::uint64_t assignment_number_ = 0;
+  bool has_failed_ = false;
   rt::time_point next_check_;
   rt::time_point hurry_until_;
 };

@@ -41,7 +41,10 @@ std::set<std::string_view> steps_behind(const topology_parts& parts, const input
     next.pop_back();
     if (!out.insert(node.name).second) continue;
     if (parts.is_internal(node.sink.topic)) out.insert(node.sink.topic);
-    for (const std::string& child : node.children) next.push_back(&parts.at(child));
+    for (const std::string& child : node.children) {
+      // No watermark follows the retries of a foreign-key join, which form a cycle.
+      if (std::ranges::count(parts.at(child).parents, node.name) > 0) next.push_back(&parts.at(child));
+    }
     for (const std::string& peer : node.time_peers) next.push_back(&parts.at(peer));
   }
   return out;
@@ -89,11 +92,21 @@ input_progress& watermarks::add_input(const std::string& topic) {
     for (const std::string& name : plan.groups[group].nodes) {
       if (plan.parts().at(name).sink.topic != topic) continue;
       for (std::int32_t partition = 0; partition < plan.task_counts[group]; ++partition) {
-        input.writers[{static_cast<std::int32_t>(group), partition}].heard_at = with_.home.now();
+        input.writers.try_emplace({static_cast<std::int32_t>(group), partition});
       }
     }
   }
   return input;
+}
+
+void watermarks::start() {
+  const rt::time_point now = with_.home.now();
+  behind_since_ = checked_at_ = now;
+  if (!with_.started_tasks.insert(task_.id()).second) timers_paused_until_ = now + producers_recovery_time;
+  for (auto& [topic, input] : inputs_) {
+    for (auto& [id, writer] : input.writers) writer.heard_at = now;
+  }
+  update();
 }
 
 result<void> watermarks::receive(input_progress& input, const record_view& record) {
@@ -136,6 +149,7 @@ bool watermarks::is_quiet(const input_progress& input) const {
 }
 
 void watermarks::note_lag(input_progress& input, std::optional<std::int64_t> lag, std::int64_t wall_ms) {
+  if (lag) input.answered_at = with_.home.now();
   if (lag == 0) {
     input.is_idle = true;
     return follow_wall_clock(input, wall_ms);
@@ -161,6 +175,36 @@ void watermarks::follow_wall_clock(input_progress& input, std::int64_t wall_ms) 
   }
   if (now < input.wall_clock_paused_until) return;
   input.wall_clock_ms = std::max(input.wall_clock_ms, add_saturated(wall_ms, -*delay_ms));
+}
+
+bool watermarks::is_cut_off(const input_progress& input) const {
+  const rt::time_point now = with_.home.now();
+  if (input.writers.empty()) {
+    return !input.has_news && now - std::max(input.answered_at, input.active_at + idle_) > outage_min;
+  }
+  // The writers' watermarks may be queued behind a record that waits.
+  return !input.waiting_since_ms && std::ranges::any_of(input.writers, [&](const auto& each) {
+    return now - each.second.heard_at > watermark_repeat_interval + outage_min;
+  });
+}
+
+bool watermarks::check_up_to_date(bool is_caught_up) {
+  const rt::time_point now = with_.home.now();
+  // The thread itself stands still in an outage if it has something to commit.
+  const bool has_stood_still = now - std::exchange(checked_at_, now) > producers_recovery_time;
+  if (has_stood_still || std::ranges::any_of(inputs_, [&](const auto& each) { return is_cut_off(each.second); })) {
+    behind_since_ = behind_since_.value_or(now);
+    timers_paused_until_ = now + producers_recovery_time;
+  }
+  if (!behind_since_) return true;
+  const auto has_ended = [](const auto& each) { return each.second.has_snapshot_ended; };
+  if (is_caught_up && now >= timers_paused_until_ && std::ranges::all_of(inputs_, has_ended)) {
+    behind_since_.reset();
+  } else if (now - *behind_since_ >= stuck_watermark_interval && task_.has_waiting_timer()) {
+    behind_since_ = now;
+    with_.warn("the wall-clock timers of task {} wait until it has caught up with its input", to_string(task_.id()));
+  }
+  return !behind_since_;
 }
 
 watermark watermarks::combine_writers(input_progress& input) const {

@@ -44,6 +44,8 @@ struct input_progress {
   rt::time_point active_at = {};
   /// For the users' topics, the brokers have confirmed that.
   bool is_idle = false;
+  /// When the brokers last reported its end.
+  rt::time_point answered_at = {};
   /// The time to which the wall clock has moved it.
   std::int64_t wall_clock_ms = -1;
   /// When the brokers last confirmed its end, and until when the wall clock mustn't move it.
@@ -69,6 +71,8 @@ class watermarks {
 
   /// `topic` is the topology's name. The result is valid as long as this object.
   input_progress& add_input(const std::string& topic);
+  /// After all inputs have been added, when the task's stores are restored.
+  void start();
   /// Errors: `errc::malformed`.
   result<void> receive(input_progress& input, const record_view& record);
   /// Before the task processes a record.
@@ -79,6 +83,9 @@ class watermarks {
   }
   /// The task has processed all its input, but for records that wait.
   void note_caught_up() { caught_up_ms_ = with_.home.wall_ms(); }
+  /// Whether the processors' wall-clock timers may fire. After the task's start and after an outage, they wait until it
+  /// has processed the backlog, which would otherwise look like silence. `is_caught_up` is as in `note_caught_up`.
+  [[nodiscard]] bool check_up_to_date(bool is_caught_up);
   /// Whether this is one of the users' partitions, and has had no record for the idle time.
   [[nodiscard]] bool is_quiet(const input_progress& input) const;
   /// The lag of a quiet input at this time of the wall clock, open transactions included; none if it is unknown.
@@ -106,6 +113,8 @@ class watermarks {
   [[nodiscard]] watermark next_mark(const output& to) const;
   result<void> send(const output& of, const watermark& mark, record_output& to) const;
   void follow_wall_clock(input_progress& input, std::int64_t wall_ms) const;
+  /// Whether nothing has been heard of the input for longer than it may be silent.
+  [[nodiscard]] bool is_cut_off(const input_progress& input) const;
   void warn_if_stuck();
   void warn_of_slow_writers();
   void warn_of_open_results();
@@ -122,6 +131,10 @@ class watermarks {
   rt::time_point waking_until_{};
   /// By the wall clock.
   std::int64_t caught_up_ms_ = -1;
+  /// For `check_up_to_date`: its last call, and since when and at least until when the timers wait.
+  rt::time_point checked_at_{};
+  std::optional<rt::time_point> behind_since_;
+  rt::time_point timers_paused_until_{};
   bool has_warned_of_open_results_ = false;
   rt::time_point next_tick_{};
   rt::time_point next_warning_{};
