@@ -11,6 +11,7 @@
 #include "streams/operators/windowed_tables.hpp"
 #include "streams/state/held_changes.hpp"
 #include "streams/state/saturated.hpp"
+#include "streams/topology/time_order.hpp"
 #include "streams/topology/topology_parts.hpp"
 
 namespace moldau::streams {
@@ -224,6 +225,7 @@ table_position suppress_changes(const table_position& from, const suppression& u
     added->second.closes_windows = true;
     added->second.result_delay_ms = rule->delay_ms;
   }
+  plan_time_order(in);
   return {.at = at, .rows = std::make_shared<suppressed_table>(from.rows, store, at.key)};
 }
 

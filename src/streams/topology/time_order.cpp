@@ -157,10 +157,13 @@ class order_planner {
     const source_names sources = sources_among(before);
     const bool has_merge = std::ranges::any_of(before, [](const node_spec* each) { return each->parents.size() > 1; });
     const bool has_delay = std::ranges::any_of(before, delays_results);
-    // Along one path, final results and a table's changes have an order of their own.
+    // Along one path, final results and a table's changes have an order of their own. A join's buffer sorts by time.
     if (!has_merge &&
-        (has_delay || std::ranges::any_of(sources, [&](const auto& each) { return must_keep_order(each); })))
+        (has_delay || std::ranges::any_of(sources, [&](const auto& each) { return must_keep_order(each); }))) {
+      const auto is_sorted = [](const node_spec* each) { return each->has_join_buffer || !delays_results(each); };
+      step.order.is_in_order = has_delay && std::ranges::all_of(before, is_sorted);
       return;
+    }
     const auto may_hold_records = [&](const node_spec* each) {
       return each->is_user_processor ||
              std::ranges::any_of(each->stores, [&](const auto& store) { return parts_.batch_stores.contains(store); });
@@ -186,7 +189,10 @@ class order_planner {
     upstream.erase(&aggregate);
     // Behind final results the watermark lags by a window, and so would the aggregate's updates. Its own final results
     // wait for that watermark anyway.
-    if (std::ranges::any_of(upstream, delays_results) && !delays_results(&aggregate)) return;
+    const auto suppresses = [&](const std::string& child) { return !parts_.at(child).suppression_store.empty(); };
+    const bool is_suppressed = aggregate.windows && *aggregate.windows->has_final_sessions &&
+                               std::ranges::any_of(aggregate.children, suppresses);
+    if (std::ranges::any_of(upstream, delays_results) && !delays_results(&aggregate) && !is_suppressed) return;
     order_sources(sources_among(ancestors_of(parts_, aggregate)));
   }
 

@@ -1,26 +1,15 @@
 #include "tests/streams/sim/timed_model.hpp"
 
 #include <algorithm>
-#include <array>
 #include <cstdlib>
 #include <map>
-#include <random>
 #include <set>
-#include <sstream>
-#include <string_view>
 #include <utility>
 
 #include "tests/streams/sim/batch_model.hpp"
 
 namespace moldau::timed_model {
 namespace {
-
-constexpr auto kind_names = std::to_array<std::string_view>(
-    {"read",          "filter",        "rekey",        "merge",        "batch",       "final_windows", "final_sessions",
-     "final_hopping", "final_sliding", "flat_map",     "join",         "left_join",   "outer_join",    "look_up",
-     "fold",          "final_fold",    "cogroup_fold", "measure_gaps", "deduplicate", "report_silence"});
-constexpr auto table_names = std::to_array<std::string_view>(
-    {"versioned", "rekeyed", "summed", "direct", "loaded_first", "global", "with_grace", "joined"});
 
 /// A result has the time of its window's last record.
 events sum_windows(step_kind kind, const events& in) {
@@ -64,19 +53,20 @@ events sum_overlapping_windows(step_kind kind, const events& in) {
 
 events fold_times(const step& by, const std::vector<events>& streams) {
   events in = streams[by.left];
-  if (by.kind == step_kind::cogroup_fold) in.insert(in.end(), streams[by.right].begin(), streams[by.right].end());
+  if (has_two_inputs(by.kind)) in.insert(in.end(), streams[by.right].begin(), streams[by.right].end());
   std::ranges::sort(in);
-  const bool is_final = by.kind == step_kind::final_fold;
-  std::map<std::pair<std::string, std::int64_t>, event> rows;
+  const bool is_final = by.kind >= step_kind::final_fold;
+  const bool has_windows = is_final || by.kind == step_kind::window_fold;
+  std::map<std::pair<std::string, std::int64_t>, event> windows;
   events out;
   for (const event& each : in) {
     const std::string key = batch_model::key_for(each.value, by.salt);
-    event& row = rows[{key, is_final ? each.time_ms / window_ms : 0}];
+    event& row = windows[{key, has_windows ? each.time_ms / window_ms : 0}];
     row = {each.time_ms, key, folded(row.value, each.time_ms)};
     if (!is_final) out.push_back(row);
   }
   if (is_final) {
-    for (const auto& [window, row] : rows) out.push_back(row);
+    for (const auto& [window, row] : windows) out.push_back(row);
   }
   return out;
 }
@@ -99,10 +89,52 @@ void add_unmatched_right(const events& left, const events& right, events& to) {
   }
 }
 
+rows last_rows(const events& updates) {
+  rows out;
+  for (const event& each : updates) out[each.key] = each.value;
+  std::erase_if(out, [](const auto& row) { return row.second == deletion; });
+  return out;
+}
+
+const std::int64_t* row_of(const rows& table, const std::string& key) {
+  const auto found = table.find(key);
+  return found == table.end() ? nullptr : &found->second;
+}
+
+rows join_by_foreign_key(const rows& left, const rows& right, bool is_left_join) {
+  rows out;
+  for (const auto& [key, value] : left) {
+    const std::int64_t* const other = row_of(right, batch_model::key_for(value, 0));
+    if (other != nullptr || is_left_join) out[key] = batch_model::joined(&value, other);
+  }
+  return out;
+}
+
+rows regroup(const rows& table) {
+  rows out;
+  for (const auto& [key, value] : table) out[batch_model::key_for(value, 0)] += value;
+  return out;
+}
+
+/// Every record finds these rows, whatever its time.
+events rows_of_snapshot(table_kind kind, const events& snapshot) {
+  rows table = last_rows(snapshot);
+  if (kind != table_kind::loaded_stream) table = join_by_foreign_key(table, table, /*is_left_join=*/false);
+  if (kind == table_kind::loaded_regrouped) table = regroup(table);
+  events out;
+  for (const auto& [key, value] : table) out.push_back({0, key, value});
+  return out;
+}
+
+bool is_copy_of_load(table_kind kind) {
+  return kind == table_kind::loaded_first || kind == table_kind::loaded_rows;
+}
+
 /// A table's updates in the order of time.
 events updates_of(table_kind kind, events last_input, const table_inputs& tables) {
   if (kind == table_kind::direct) return tables.direct;
-  if (kind == table_kind::loaded_first) return tables.loaded_first;
+  if (is_copy_of_load(kind)) return tables.loaded_first;
+  if (kind >= table_kind::loaded_foreign_key) return rows_of_snapshot(kind, tables.snapshot);
   if (kind == table_kind::global) return tables.global;
   std::map<std::string, std::int64_t> sums;
   for (event& each : last_input) {
@@ -120,7 +152,7 @@ const std::int64_t* find_row(const event& record, const events& updates, table_k
     newest = &each.value;
     if (each.time_ms <= record.time_ms) row = newest;
   }
-  if (row == nullptr && kind == table_kind::loaded_first) row = newest;
+  if (row == nullptr && is_copy_of_load(kind)) row = newest;
   return row != nullptr && *row == deletion ? nullptr : row;
 }
 
@@ -160,12 +192,19 @@ events run_processor(step_kind kind, const events& in) {
   return out;
 }
 
+/// `branch` takes its second branch.
+bool is_kept(const step& by, std::int64_t value) {
+  if (by.kind == step_kind::branch) return value % 4 != 0 && passes(value, by.salt);
+  return by.kind != step_kind::filter || passes(value, by.salt);
+}
+
 events compute_step(const step& by, const std::vector<events>& streams, const table_inputs& tables) {
   if (by.kind == step_kind::final_windows || by.kind == step_kind::final_sessions)
     return sum_windows(by.kind, streams[by.left]);
   if (by.kind == step_kind::final_hopping || by.kind == step_kind::final_sliding)
     return sum_overlapping_windows(by.kind, streams[by.left]);
-  if (by.kind >= step_kind::fold && by.kind <= step_kind::cogroup_fold) return fold_times(by, streams);
+  if (gives_rows(by.kind)) return {};
+  if (is_fold(by.kind)) return fold_times(by, streams);
   if (is_processor(by.kind)) return run_processor(by.kind, streams[by.left]);
   const events updates = updates_of(by.table, streams[inputs - 1], tables);
   events out = by.kind == step_kind::merge ? streams[by.right] : events();
@@ -179,20 +218,11 @@ events compute_step(const step& by, const std::vector<events>& streams, const ta
       out.push_back(look_up(each, updates, by.table, tables));
     } else if (by.kind == step_kind::rekey) {
       out.push_back({each.time_ms, batch_model::key_for(each.value, by.salt), each.value});
-    } else if (by.kind != step_kind::filter || passes(each.value, by.salt)) {
+    } else if (is_kept(by, each.value)) {
       out.push_back(each);
     }
   }
   return out;
-}
-
-/// Whether the step, or one before it, holds its results until their window has closed.
-bool is_delayed(const std::vector<step>& steps, const step& last) {
-  if (last.kind == step_kind::read) return false;
-  return (last.kind >= step_kind::final_windows && last.kind <= step_kind::final_sliding) ||
-         last.kind == step_kind::final_fold || (joins_streams(last.kind) && last.kind != step_kind::join) ||
-         (last.kind == step_kind::look_up && last.table == table_kind::with_grace) ||
-         is_delayed(steps, steps[last.left]) || (has_two_inputs(last.kind) && is_delayed(steps, steps[last.right]));
 }
 
 }  // namespace
@@ -201,43 +231,25 @@ bool passes(std::int64_t value, std::int64_t salt) {
   return value != filtered_value && batch_model::passes(value, salt);
 }
 
-std::vector<step> make_steps(std::uint64_t seed) {
-  std::mt19937_64 random(seed);
-  std::vector<step> out(inputs);
-  // Half of the choices take the latest step, which gives long chains.
-  const auto choose = [&]() -> std::size_t {
-    const std::size_t chosen = random() % 2 == 0 ? out.size() - 1 : random() % out.size();
-    return chosen == inputs - 1 ? random() % chosen : chosen;
-  };
-  int joins = 0;
-  for (const std::size_t count = inputs + 3 + (random() % 4); out.size() < count;) {
-    // `look_up` stands for several operators.
-    const std::size_t number = random() % (kind_names.size() + 3);
-    auto kind = number < kind_names.size() ? static_cast<step_kind>(number) : step_kind::look_up;
-    if (kind == step_kind::read) kind = step_kind::final_windows;
-    // Each further one would multiply the records.
-    if (joins_streams(kind) && ++joins > 2) continue;
-    out.push_back({.kind = kind,
-                   .left = choose(),
-                   .right = choose(),
-                   .salt = static_cast<std::int64_t>(random() % 100),
-                   .table = static_cast<table_kind>(random() % table_names.size())});
-    // Behind final results, only an aggregate with final results of its own waits.
-    if ((kind == step_kind::fold || kind == step_kind::cogroup_fold) && is_delayed(out, out.back()))
-      out.back().kind = step_kind::final_fold;
+rows compute_rows(const step& by, const events& in, std::int64_t end_ms, const table_inputs& tables) {
+  rows own;
+  for (const event& each : in) {
+    if (each.time_ms >= end_ms) break;
+    std::int64_t& row = own[batch_model::key_for(each.value, by.salt)];
+    row = by.kind == step_kind::count ? row + 1 : folded(by.kind == step_kind::suppressed_fold ? row : 0, each.time_ms);
   }
-  return out;
-}
-
-std::string describe(const std::vector<step>& steps) {
-  std::ostringstream out;
-  for (std::size_t i = inputs; i < steps.size(); ++i) {
-    out << i << ": " << kind_names.at(static_cast<std::size_t>(steps[i].kind)) << " of " << steps[i].left;
-    if (has_two_inputs(steps[i].kind)) out << " and " << steps[i].right;
-    if (steps[i].kind == step_kind::look_up) out << " in " << table_names.at(static_cast<std::size_t>(steps[i].table));
-    out << ", salt " << steps[i].salt << "\n";
+  const rows direct = last_rows(tables.direct);
+  if (by.kind == step_kind::foreign_key_join) return join_by_foreign_key(own, direct, by.salt % 3 == 0);
+  if (by.kind == step_kind::regroup) {
+    std::erase_if(own, [&](const auto& row) { return !passes(row.second, by.salt); });
+    for (auto& [key, value] : own) value = batch_model::mapped(value, by.salt);
+    return regroup(own);
   }
-  return out.str();
+  if (by.kind == step_kind::table_join) {
+    for (auto& [key, value] : own) value = batch_model::joined(&value, row_of(direct, key));
+    for (const auto& [key, value] : direct) own.try_emplace(key, batch_model::joined(nullptr, &value));
+  }
+  return own;
 }
 
 std::vector<events> compute_streams(const std::vector<step>& steps, std::vector<events> streams,

@@ -11,6 +11,7 @@
 #include <utility>
 
 #include "moldau/client/transaction.hpp"
+#include "moldau/streams/record_processor.hpp"
 #include "tests/streams/sim/streams_world.hpp"
 
 /// Windows behind a repartition topic, whose three writers are far apart in time.
@@ -288,6 +289,43 @@ TEST_P(Watermarks, AVersionedTableKeepsTheHistoryThatABacklogNeeds) {
   write_all(0, 50);
   start();
   expect_results(300, "price");
+}
+
+TEST_P(Watermarks, AVersionedTableKeepsTheRowOfARecordThatWaitsForItsGracePeriod) {
+  cluster_.create("prices", 3);
+  flow_.use_watermarks(2s);
+  const auto prices = flow_.table<text, text>("prices", {.name = "prices", .history_ms = 2'000});
+  flow_.stream<text, text>("in").join(prices, std::plus<text>(), join_grace(1s)).to("out");
+  cluster_.write("in", {{"a", "order ", start_ms_}});
+  start();
+  // The stream is idle while the table moves on.
+  for (std::int64_t second = 0; second < 20; ++second) {
+    cluster_.write("prices", {{"a", std::to_string(second), start_ms_ + (second * 1'000)}});
+    cluster_.live(1s);
+  }
+  cluster_.write("in", {{"a", "next ", start_ms_ + 20'000}});
+  expect_results(1, "order 0");
+}
+
+TEST_P(Watermarks, TimersBehindAJoinWithAGracePeriodFireBeforeLaterRecords) {
+  cluster_.create("prices", 3);
+  flow_.use_watermarks(2s);
+  class timer_counter final : public record_processor<text, text> {
+    void init() override {
+      every(10s, time_kind::stream, [this](std::int64_t) { ++calls_; });
+    }
+    void on_record(const record<text, text>& in) override { forward(in.key, std::to_string(calls_)); }
+    int calls_ = 0;
+  };
+  const auto prices = flow_.table<text, text>("prices", {.name = "prices", .history_ms = 60'000});
+  flow_.stream<text, text>("in").join(prices, std::plus<text>(), join_grace(1s)).process<timer_counter>({}).to("out");
+  cluster_.write("prices", {{"a", "price", start_ms_ + 5'000}});
+  for (const std::int64_t time_ms : {5'000, 10'001, 20'000})
+    cluster_.write("in", {{"a", "order", start_ms_ + time_ms}});
+  start();
+  cluster_.live(15s);
+  EXPECT_THAT(cluster_.read("out"),
+              ::testing::ElementsAre(Field(&text_record::value, "0"), Field(&text_record::value, "1")));
 }
 
 TEST_P(Watermarks, APartitionsTimeSurvivesARestartWhileTheyLagBehindIt) {

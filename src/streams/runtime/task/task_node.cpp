@@ -61,6 +61,7 @@ std::optional<std::int64_t>* task_node::hold_for_results(std::string_view store)
   if (!task_.parts_.watermark_idle_ms) return nullptr;
   std::optional<std::int64_t>& hold = task_.result_holds_[std::string(store)];
   watermark_.hold_followers(hold);
+  if (spec_.has_join_buffer) watermark_.buffered_from_ms = &hold;
   return &hold;
 }
 

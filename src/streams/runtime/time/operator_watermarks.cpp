@@ -98,6 +98,8 @@ void operator_watermarks::update_stores() {
     store.limit_ms = watermark::unlimited_ms;
     for (const node_watermark* node : store.nodes) {
       store.limit_ms = std::min(store.limit_ms, node->limit_ms());
+      if (node->buffered_from_ms != nullptr)
+        store.limit_ms = std::min(store.limit_ms, node->buffered_from_ms->value_or(store.limit_ms));
       // The writes of one node must not expire the rows that another still needs.
       if (store.nodes.size() > 1) store.limit_ms = std::min(store.limit_ms, node->in.limit_ms);
     }

@@ -32,6 +32,8 @@ struct node_watermark {
   std::int64_t input_limit_ms = watermark::unlimited_ms;
   /// The lowest timestamps that earlier nodes hold back. They change between two updates.
   std::vector<const std::optional<std::int64_t>*> holds = {};
+  /// Of a join with a grace period: the lowest timestamp in its buffer, for which the table must keep its versions.
+  const std::optional<std::int64_t>* buffered_from_ms = nullptr;
 
   /// Of a user's processor: the highest timestamp that it has forwarded, whether it has been active since the last
   /// update, and the wall clock's time at which it last was.
