@@ -25,6 +25,7 @@ class stream_aggregator final : public processor {
 
   void init() override {
     rows_ = std::make_unique<typed_rows>(here().store<key_value_store>(state_.store), how_.key, how_.value);
+    node_ = &as_operator_context(here());
   }
 
   void process(const untyped_record& in) override {
@@ -38,6 +39,7 @@ class stream_aggregator final : public processor {
       out.old_value = old_->get();
     }
     if (found) {
+      if (stored_ms > in.timestamp_ms) node_->note_later_aggregate(stored_ms - in.timestamp_ms);
       out.timestamp_ms = std::max(in.timestamp_ms, stored_ms);
     } else if (how_.begin) {
       how_.begin(*aggregate_);
@@ -53,6 +55,7 @@ class stream_aggregator final : public processor {
   std::unique_ptr<typed_rows> rows_;
   std::unique_ptr<any_value> aggregate_;
   std::unique_ptr<any_value> old_;
+  operator_context* node_ = nullptr;
 };
 
 /// If the function of `group_by` fails for one of an update's two rows, the other still counts.

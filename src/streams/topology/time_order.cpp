@@ -184,7 +184,7 @@ class order_planner {
     step.order.is_in_order = true;
   }
 
-  void plan_aggregate(const node_spec& aggregate) {
+  void plan_aggregate(node_spec& aggregate) {
     std::set<const node_spec*> upstream = upstream_of(parts_, aggregate);
     upstream.erase(&aggregate);
     // Behind final results the watermark lags by a window, and so would the aggregate's updates. Its own final results
@@ -194,6 +194,7 @@ class order_planner {
                                std::ranges::any_of(aggregate.children, suppresses);
     if (std::ranges::any_of(upstream, delays_results) && !delays_results(&aggregate) && !is_suppressed) return;
     order_sources(sources_among(ancestors_of(parts_, aggregate)));
+    aggregate.order.reports_disorder = true;
   }
 
   /// The node that forwards the updates of this store.

@@ -442,6 +442,20 @@ TEST_P(Watermarks, LateRecordsAreReportedAgainWithTheirCountAndARemedy) {
   EXPECT_THAT(cluster_.read("late"), SizeIs(22));
 }
 
+TEST_P(Watermarks, AnAggregateReportsAKeyWhoseRecordsAreFarOutOfOrder) {
+  flow_.use_watermarks(3s);
+  const auto orders = flow_.stream<text, text>("in").group_by_key();
+  orders.reduce([](const text&, const text& last) { return last; }, {.step = "last"}).to_stream().to("out");
+  static_cast<void>(orders.count({.step = "count"}));
+  for (const auto& [key, second] : {std::pair("a", 100), {"b", 0}, {"a", 99}, {"a", 40}})
+    cluster_.send("in", {key, "order", start_ms_ + (second * 1'000L)}, partition_id(0));
+  cluster_.flush();
+  start();
+  cluster_.live(10s);
+  EXPECT_TRUE(instance_.has_warned("last aggregated 1 record after a later one of the same key, by up to 60000 ms"));
+  EXPECT_FALSE(instance_.has_warned("count aggregated"));
+}
+
 TEST_P(Watermarks, AWriterWithASlowClockIsReported) {
   flow_.use_watermarks(5s);
   write_results(by_shop().group_by_key().windowed(tumbling(10s)).emit_on_close().count());

@@ -144,6 +144,14 @@ void task_node::note_later_row(std::int64_t lead_ms) {
   if (is_global || spec_.order.reports_later_rows) task_.around_.count_late(spec_.name, late_kind::later_row, lead_ms);
 }
 
+void task_node::note_later_aggregate(std::int64_t lead_ms) {
+  // Several producers of one key are always a little out of order.
+  if (!spec_.order.reports_disorder || lead_ms <= task_.parts_.watermark_idle_ms.value()) return;
+  // Only the intermediate results of a built-in aggregate depend on order.
+  if (task_.parts_.contents.at(spec_.stores.front()).aggregate != built_in_aggregate::unknown) return;
+  task_.around_.count_late(spec_.name, late_kind::later_aggregate, lead_ms);
+}
+
 void task_node::drop_late(std::string_view why) {
   task_.around_.count_dropped_late(spec_.name, why);
   const record_view* const late = task_.stored_ != nullptr ? &task_.stored_->bytes : task_.record_;

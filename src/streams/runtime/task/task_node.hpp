@@ -56,6 +56,7 @@ class task_node : public operator_context {
   [[nodiscard]] std::int64_t timestamp_for_wall_clock(std::int64_t now_ms) final;
   void drop_late(std::string_view why) final;
   void note_later_row(std::int64_t lead_ms) final;
+  void note_later_aggregate(std::int64_t lead_ms) final;
   void call_after_record(std::function<void()> work) final { task_.deferred_.emplace(position_, std::move(work)); }
   void report_exception() final;
   [[nodiscard]] bool is_exception_skippable() const final { return task_.may_skip_exception(failed_step::process); }

@@ -29,6 +29,11 @@ std::string describe_late_records(late_kind kind, const std::string& number, std
           "processed {} out of order, by up to {} ms, so its results may depend on timing. If the step follows a "
           "merge or a join, call repartition() before it. A table with a history keeps the newest row in any order. {}",
           number, lateness_ms, mixed_input_remedy);
+    case late_kind::later_aggregate:
+      return fmt::format(
+          "aggregated {} after a later one of the same key, by up to {} ms. That is harmless for a sum, but a last "
+          "value may be outdated: to_table with a history keeps the newest row in any order. {}",
+          number, lateness_ms, mixed_input_remedy);
     case late_kind::later_row:
       return fmt::format(
           "joined {} with a row that is up to {} ms later than the record, because it has no earlier version of that "
