@@ -18,6 +18,7 @@ GUIDE = TESTS.parent / "docs" / "guide" / "streams"
 PRINTED = {
     "word_count": "to 1\nbe 1\nor 1\nnot 1\nto 2\nbe 2\n",
     "page_views": "CZ / 1\nCZ /shop 1\nCZ / 2\n",
+    "views_per_minute": "/shop at 60000: 1\n/shop at 60000: 2\n/shop at 120000: 1\n",
     "revenue_per_minute": "tea from second 60: 250 cents\ntea from second 60: 550 cents\n",
     "session_fraud": "4711: 1200 within 120 s\n",
     "order_totals": "anna 250\nanna 550\n",

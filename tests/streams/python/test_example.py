@@ -17,7 +17,7 @@ GUIDE = ROOT / "docs/guide/streams"
 class Page(unittest.TestCase):
     def test_it_shows_the_files_and_its_other_blocks_build_topologies(self):
         blocks = fenced_blocks("streams/python.md", "python")
-        files = [GUIDE / "examples" / name for name in ("revenue.py", "test_revenue.py", "receipts.py")]
+        files = [GUIDE / "examples" / name for name in ("revenue.py", "receipts.py", "test_revenue.py")]
         self.assertEqual(blocks[:3], [file.read_text() for file in files])
         names = {"__name__": __name__}
         for block in (blocks[0], *blocks[3:]):

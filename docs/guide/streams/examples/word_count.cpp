@@ -18,7 +18,7 @@ std::vector<std::string> words_of(const std::string& line) {
   return {std::istream_iterator<std::string>(in), {}};
 }
 
-moldau::result<ms::application> count_words(const std::string& bootstrap, const std::string& state) {
+ms::builder count_words() {
   ms::builder flow({.edition = 2027});
   flow.stream<std::string, std::string>("lines")
       .flat_map_values(words_of)
@@ -26,8 +26,7 @@ moldau::result<ms::application> count_words(const std::string& bootstrap, const 
       .count({.name = "words"})
       .to_stream()
       .to("counts");
-  return ms::application::start(flow,
-                                {.application_id = "word-count", .bootstrap_servers = {bootstrap}, .state_dir = state});
+  return flow;
 }
 // guide]
 
@@ -39,7 +38,10 @@ int main(int, char** arguments) {
   auto producer = producer::make({.client = cluster}).value();
   producer.send({.topic = "lines", .value = moldau::as_bytes("to be or not to be")}).get().value();
 
-  auto app = count_words(arguments[1], state).value();
+  auto app =
+      ms::application::start(count_words(),
+                             {.application_id = "word-count", .bootstrap_servers = {arguments[1]}, .state_dir = state})
+          .value();
   auto reader = consumer::make({.client = cluster}).value();
   reader.assign({{{"counts", moldau::partition_id(0)}, moldau::offset(0)}}).get().value();
   std::size_t seen = 0;
