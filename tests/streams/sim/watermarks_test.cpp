@@ -328,6 +328,28 @@ TEST_P(Watermarks, TimersBehindAJoinWithAGracePeriodFireBeforeLaterRecords) {
               ::testing::ElementsAre(Field(&text_record::value, "0"), Field(&text_record::value, "1")));
 }
 
+TEST_P(Watermarks, WindowsWaitForTheTimersThatTheWallClockFiresInAnIdleTask) {
+  flow_.use_watermarks(2s);
+  flow_.close_windows_by_wall_clock(20s);
+  class ticker final : public record_processor<text, text> {
+    void init() override {
+      every(1s, time_kind::stream, [this](std::int64_t) { forward("all", "tick"); });
+    }
+    void on_record(const record<text, text>&) override {}
+  };
+  const auto ticks = flow_.stream<text, text>("in").process<ticker>({});
+  write_results(ticks.group_by_key().windowed(tumbling(2s)).emit_on_close().count());
+  start();
+  for (int second = 0; second < 60; ++second) {
+    start_ms_ = cluster_.wall_ms();
+    if (second == 0) write_all(0, 1);
+    write(0, 0, 1);
+    cluster_.live(1s);
+  }
+  EXPECT_THAT(cluster_.read("out"), SizeIs(::testing::Gt(10)));
+  EXPECT_THAT(cluster_.read("late"), IsEmpty());
+}
+
 TEST_P(Watermarks, APartitionsTimeSurvivesARestartWhileTheyLagBehindIt) {
   cluster_.create("rows", 3);
   flow_.use_watermarks(1h);
