@@ -11,6 +11,7 @@
 #include <utility>
 
 #include "moldau/client/transaction.hpp"
+#include "moldau/streams/record_processor.hpp"
 #include "tests/streams/sim/streams_world.hpp"
 
 /// Windows behind a repartition topic, whose three writers are far apart in time.
@@ -290,6 +291,65 @@ TEST_P(Watermarks, AVersionedTableKeepsTheHistoryThatABacklogNeeds) {
   expect_results(300, "price");
 }
 
+TEST_P(Watermarks, AVersionedTableKeepsTheRowOfARecordThatWaitsForItsGracePeriod) {
+  cluster_.create("prices", 3);
+  flow_.use_watermarks(2s);
+  const auto prices = flow_.table<text, text>("prices", {.name = "prices", .history_ms = 2'000});
+  flow_.stream<text, text>("in").join(prices, std::plus<text>(), join_grace(1s)).to("out");
+  cluster_.write("in", {{"a", "order ", start_ms_}});
+  start();
+  // The stream is idle while the table moves on.
+  for (std::int64_t second = 0; second < 20; ++second) {
+    cluster_.write("prices", {{"a", std::to_string(second), start_ms_ + (second * 1'000)}});
+    cluster_.live(1s);
+  }
+  cluster_.write("in", {{"a", "next ", start_ms_ + 20'000}});
+  expect_results(1, "order 0");
+}
+
+TEST_P(Watermarks, TimersBehindAJoinWithAGracePeriodFireBeforeLaterRecords) {
+  cluster_.create("prices", 3);
+  flow_.use_watermarks(2s);
+  class timer_counter final : public record_processor<text, text> {
+    void init() override {
+      every(10s, time_kind::stream, [this](std::int64_t) { ++calls_; });
+    }
+    void on_record(const record<text, text>& in) override { forward(in.key, std::to_string(calls_)); }
+    int calls_ = 0;
+  };
+  const auto prices = flow_.table<text, text>("prices", {.name = "prices", .history_ms = 60'000});
+  flow_.stream<text, text>("in").join(prices, std::plus<text>(), join_grace(1s)).process<timer_counter>({}).to("out");
+  cluster_.write("prices", {{"a", "price", start_ms_ + 5'000}});
+  for (const std::int64_t time_ms : {5'000, 10'001, 20'000})
+    cluster_.write("in", {{"a", "order", start_ms_ + time_ms}});
+  start();
+  cluster_.live(15s);
+  EXPECT_THAT(cluster_.read("out"),
+              ::testing::ElementsAre(Field(&text_record::value, "0"), Field(&text_record::value, "1")));
+}
+
+TEST_P(Watermarks, WindowsWaitForTheTimersThatTheWallClockFiresInAnIdleTask) {
+  flow_.use_watermarks(2s);
+  flow_.close_windows_by_wall_clock(20s);
+  class ticker final : public record_processor<text, text> {
+    void init() override {
+      every(1s, time_kind::stream, [this](std::int64_t) { forward("all", "tick"); });
+    }
+    void on_record(const record<text, text>&) override {}
+  };
+  const auto ticks = flow_.stream<text, text>("in").process<ticker>({});
+  write_results(ticks.group_by_key().windowed(tumbling(2s)).emit_on_close().count());
+  start();
+  for (int second = 0; second < 60; ++second) {
+    start_ms_ = cluster_.wall_ms();
+    if (second == 0) write_all(0, 1);
+    write(0, 0, 1);
+    cluster_.live(1s);
+  }
+  EXPECT_THAT(cluster_.read("out"), SizeIs(::testing::Gt(10)));
+  EXPECT_THAT(cluster_.read("late"), IsEmpty());
+}
+
 TEST_P(Watermarks, APartitionsTimeSurvivesARestartWhileTheyLagBehindIt) {
   cluster_.create("rows", 3);
   flow_.use_watermarks(1h);
@@ -402,6 +462,20 @@ TEST_P(Watermarks, LateRecordsAreReportedAgainWithTheirCountAndARemedy) {
   EXPECT_TRUE(instance_.has_warned("table processed 6 records (8 since the start) out of order, by up to 100000 ms"));
   // The table forwards all 14 records, and the windows add their 8 late ones.
   EXPECT_THAT(cluster_.read("late"), SizeIs(22));
+}
+
+TEST_P(Watermarks, AnAggregateReportsAKeyWhoseRecordsAreFarOutOfOrder) {
+  flow_.use_watermarks(3s);
+  const auto orders = flow_.stream<text, text>("in").group_by_key();
+  orders.reduce([](const text&, const text& last) { return last; }, {.step = "last"}).to_stream().to("out");
+  static_cast<void>(orders.count({.step = "count"}));
+  for (const auto& [key, second] : {std::pair("a", 100), {"b", 0}, {"a", 99}, {"a", 40}})
+    cluster_.send("in", {key, "order", start_ms_ + (second * 1'000L)}, partition_id(0));
+  cluster_.flush();
+  start();
+  cluster_.live(10s);
+  EXPECT_TRUE(instance_.has_warned("last aggregated 1 record after a later one of the same key, by up to 60000 ms"));
+  EXPECT_FALSE(instance_.has_warned("count aggregated"));
 }
 
 TEST_P(Watermarks, AWriterWithASlowClockIsReported) {

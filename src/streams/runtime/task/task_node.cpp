@@ -61,6 +61,7 @@ std::optional<std::int64_t>* task_node::hold_for_results(std::string_view store)
   if (!task_.parts_.watermark_idle_ms) return nullptr;
   std::optional<std::int64_t>& hold = task_.result_holds_[std::string(store)];
   watermark_.hold_followers(hold);
+  if (spec_.has_join_buffer) watermark_.buffered_from_ms = &hold;
   return &hold;
 }
 
@@ -143,6 +144,14 @@ void task_node::note_later_row(std::int64_t lead_ms) {
   if (is_global || spec_.order.reports_later_rows) task_.around_.count_late(spec_.name, late_kind::later_row, lead_ms);
 }
 
+void task_node::note_later_aggregate(std::int64_t lead_ms) {
+  // Several producers of one key are always a little out of order.
+  if (!spec_.order.reports_disorder || lead_ms <= task_.parts_.watermark_idle_ms.value()) return;
+  // Only the intermediate results of a built-in aggregate depend on order.
+  if (task_.parts_.contents.at(spec_.stores.front()).aggregate != built_in_aggregate::unknown) return;
+  task_.around_.count_late(spec_.name, late_kind::later_aggregate, lead_ms);
+}
+
 void task_node::drop_late(std::string_view why) {
   task_.around_.count_dropped_late(spec_.name, why);
   const record_view* const late = task_.stored_ != nullptr ? &task_.stored_->bytes : task_.record_;
@@ -186,6 +195,7 @@ std::shared_ptr<punctuation> task_node::schedule(std::chrono::milliseconds every
   timer->every_ms = std::max<std::int64_t>(every.count(), 1);
   timer->next_ms = clock == time_kind::stream ? 0 : add_saturated(wall_clock_ms(), timer->every_ms);
   timer->what = std::move(what);
+  timer->waits_for_input = spec_.is_user_processor && task_.parts_.watermark_idle_ms.has_value();
   task_.timers_.push_back(timer);
   return timer;
 }

@@ -71,7 +71,8 @@ watermark operator_watermarks::behind_processor(node_watermark& node, std::int64
     const std::int64_t closed_ms = add_saturated(now_ms, -*parts_.wall_clock_delay_ms);
     out.reached_ms = std::max(out.reached_ms, std::min(node.in.time_ms(), closed_ms));
   }
-  if (node.next_timer_ms <= node.in.time_ms()) out.hold_at(node.next_timer_ms);
+  // The wall clock makes a timer due even while the input stays idle.
+  if (node.next_timer_ms <= node.in.time_ms() || parts_.wall_clock_delay_ms) out.hold_at(node.next_timer_ms);
   return out;
 }
 
@@ -98,6 +99,8 @@ void operator_watermarks::update_stores() {
     store.limit_ms = watermark::unlimited_ms;
     for (const node_watermark* node : store.nodes) {
       store.limit_ms = std::min(store.limit_ms, node->limit_ms());
+      if (node->buffered_from_ms != nullptr)
+        store.limit_ms = std::min(store.limit_ms, node->buffered_from_ms->value_or(store.limit_ms));
       // The writes of one node must not expire the rows that another still needs.
       if (store.nodes.size() > 1) store.limit_ms = std::min(store.limit_ms, node->in.limit_ms);
     }
