@@ -41,15 +41,6 @@ bool is_object(const value& from) {
   return from.kind() == value_kind::map || from.kind() == value_kind::structure;
 }
 
-/// The branch that is set, if `from` is a union as converters represent those of Avro, JSON Schema and Protobuf.
-const value* union_branch(const value& from) {
-  if (from.kind() != value_kind::structure) return nullptr;
-  const std::string_view name = from.type().name();
-  if (!name.ends_with(".Union") && !name.contains(".Union.") && !name.ends_with(".OneOf")) return nullptr;
-  const auto is_set = [](const value& one) { return !one.is_null(); };
-  return std::ranges::count_if(from.items(), is_set) == 1 ? &*std::ranges::find_if(from.items(), is_set) : nullptr;
-}
-
 bool append_boolean(std::string& to, const value& from) {
   std::int64_t number = from.kind() == value_kind::boolean ? from.integer() : scaled_integer(from, 0).value_or(-1);
   if (from.text() == "true" || from.text() == "false") number = from.text() == "true" ? 1 : 0;
@@ -227,6 +218,14 @@ result<void> append_composite(std::string& to, const column_type& type, const va
 }
 
 }  // namespace
+
+const value* union_branch(const value& from) {
+  if (from.kind() != value_kind::structure) return nullptr;
+  const std::string_view name = from.type().name();
+  if (!name.ends_with(".Union") && !name.contains(".Union.") && !name.ends_with(".OneOf")) return nullptr;
+  const auto is_set = [](const value& one) { return !one.is_null(); };
+  return std::ranges::count_if(from.items(), is_set) == 1 ? &*std::ranges::find_if(from.items(), is_set) : nullptr;
+}
 
 void append_varint(std::string& to, std::uint64_t number) {
   for (; number >= 128; number >>= 7U) to.push_back(static_cast<char>(number | 128U));

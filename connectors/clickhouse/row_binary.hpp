@@ -20,6 +20,9 @@ void append_string(std::string& to, std::string_view text);
 /// Appends the value that ClickHouse gives an omitted column without a DEFAULT: NULL, zero or empty.
 void append_empty_value(std::string& to, const column_type& type);
 
+/// The branch that is set, if `from` is a union as converters represent those of Avro, JSON Schema and Protobuf.
+[[nodiscard]] const connect::value* union_branch(const connect::value& from);
+
 /// Calls `visit(name, value)` for each field of a struct or entry of a map. False if a key isn't text.
 template <typename Visitor>
 bool for_each_field(const connect::value& object, Visitor visit) {

@@ -5,11 +5,12 @@
 
 #include "common/assert.hpp"
 #include "data/json.hpp"
+#include "data/logical_types.hpp"
 #include "data/wrapped_rows.hpp"
 #include "data/written_numbers.hpp"
+#include "logical_values.hpp"
 #include "moldau/connect/connector.hpp"
 #include "row_binary.hpp"
-#include "times.hpp"
 
 namespace moldau::connectors::clickhouse {
 namespace {
@@ -87,13 +88,25 @@ result<value> open_event(const value& event, const row_writer::options& with) {
 
 /// The substitute for a value that its column refuses: null for a CSV file's empty cell, and the field's default for a
 /// null.
-std::optional<value> find_substitute(const column& into, const connect::schema& row_type, const value& refused) {
+std::optional<value> find_substitute(const column& into, const connect::schema& row_type, const value& refused,
+                                     bool keeps_types) {
   if (into.type.kind == type_kind::nullable && refused.kind() == value_kind::string && refused.text().empty())
     return value();
   const auto index = refused.is_null() && row_type ? row_type.index_of(into.name) : std::nullopt;
   const auto instead = index ? row_type.field_type(*index).default_value() : std::nullopt;
   if (!instead) return std::nullopt;
-  return with_iso_times(into.type, row_type.field_type(index.value()), *instead);
+  return to_column_value(into.type, row_type.field_type(index.value()), *instead, keeps_types);
+}
+
+bool is_true(const value& mark) {
+  return mark.kind() == value_kind::boolean ? mark.boolean() : mark.text() == "true";
+}
+
+/// Also for the zero or the time in 1970 that Debezium puts into a deleted row's columns.
+bool is_empty_version(const column& of, const value* field) {
+  std::string bytes;
+  return field == nullptr || !append_value(bytes, of.type, *field) ||
+         bytes.find_first_not_of('\0') == std::string::npos;
 }
 
 }  // namespace
@@ -102,9 +115,6 @@ row_writer::row_writer(std::vector<column> columns, options with)
     : columns_(std::move(columns)), options_(std::move(with)), fields_(columns_.size()), derived_(columns_.size()) {
   for (std::size_t i = 0; i < columns_.size(); ++i) {
     index_.emplace(columns_[i].name, i);
-    const column_type& type = columns_[i].type;
-    holds_times_.push_back(type.contains(type_kind::date) || type.contains(type_kind::date_time) ||
-                           type.contains(type_kind::time));
     has_defaults_ = has_defaults_ || (columns_[i].has_default && is_written(columns_[i]));
     // From here on the kind alone says whether a column is written.
     if (!is_written(columns_[i])) columns_[i].type.kind = type_kind::unsupported;
@@ -134,8 +144,10 @@ std::string row_writer::header() const {
   return out;
 }
 
-result<void> row_writer::append(std::string& to, const value& row, std::set<std::string>& unknown_fields) {
+result<void> row_writer::append(std::string& to, const value& row, std::set<std::string>& unknown_fields,
+                                const value& key) {
   std::ranges::fill(fields_, nullptr);
+  is_deletion_ = false;
   value parsed;
   const bool is_text = row.kind() == value_kind::string;
   if (is_text && options_.text != text_format::json) {
@@ -145,12 +157,18 @@ result<void> row_writer::append(std::string& to, const value& row, std::set<std:
       MOLDAU_TRY_ASSIGN(parsed, data::parse_record_json(row.text()));
     }
     const value& object = is_text ? parsed : row;
+    if (options_.keeps_types && !accept_change(object)) return {};
     if (auto matched = match_fields(object, unknown_fields); !matched) {
       const bool has_match = std::ranges::any_of(fields_, [](const value* one) { return one != nullptr; });
+      if (is_deletion_ && !has_match) {
+        lost_.insert(lost_change::no_key);
+        return {};
+      }
       if (has_match || (!data::is_change_event(object) && !data::is_document_event(object))) return matched;
       MOLDAU_TRY_ASSIGN(const value opened, open_event(object, options_));
       return append(to, opened, unknown_fields);
     }
+    if (options_.keeps_types && !complete_change(key)) return {};
   }
   const std::size_t start = to.size();
   auto done = append_columns(to, row.type());
@@ -158,12 +176,66 @@ result<void> row_writer::append(std::string& to, const value& row, std::set<std:
   return done;
 }
 
+bool row_writer::accept_change(const value& row) {
+  if (row.map_size() == 1 && is_true(row["__truncated"])) {
+    lost_.insert(lost_change::truncation);
+    return false;
+  }
+  is_deletion_ = is_true(row[deletion_field]);
+  if (!is_deletion_ || std::ranges::count(columns_, column_role::deletion_mark, &column::role) > 0) return true;
+  lost_.insert(lost_change::no_mark_column);
+  return false;
+}
+
+bool row_writer::complete_change(const value& key) {
+  for (std::size_t i = 0; i < columns_.size(); ++i) {
+    const column& one = columns_[i];
+    // A deletion has its key's times as text, which must give the same bytes as the row's own values did.
+    if (const auto at =
+            is_deletion_ && key.type() && fields_[i] != nullptr ? key.type().index_of(one.name) : std::nullopt;
+        at && data::to_readable(key.type().field_type(*at), key.items()[*at]) == *fields_[i]) {
+      fields_[i] = &(derived_[i] = to_column_value(one.type, key.type().field_type(*at), key.items()[*at], true));
+    }
+    if (one.role == column_role::deletion_mark && (is_deletion_ || (fields_[i] == nullptr && !one.has_default))) {
+      fields_[i] = &(derived_[i] = value(is_deletion_));
+    } else if (is_deletion_ && one.is_replacing_key && fields_[i] == nullptr && !one.has_default) {
+      lost_.insert(lost_change::no_key);
+      return false;
+    } else if (one.role == column_role::version) {
+      check_version(one, fields_[i]);
+    }
+  }
+  return true;
+}
+
+// Among equal versions the last row wins, so a deletion needs a version only if rows have one.
+void row_writer::check_version(const column& of, const value* field) {
+  if (!is_deletion_) {
+    if (has_versioned_rows_ || is_empty_version(of, field)) return;
+    has_versioned_rows_ = true;
+  } else if (!is_empty_version(of, field)) {
+    has_versioned_deletions_ = true;
+  } else if (field != nullptr || !of.has_default || of.type.kind != type_kind::date_time) {
+    has_unversioned_deletions_ = true;
+  }
+  // A tombstone may repeat a deletion that had its version.
+  if (has_versioned_rows_ && has_unversioned_deletions_ && !has_versioned_deletions_) {
+    lost_.insert(lost_change::no_version);
+  }
+}
+
 result<void> row_writer::match_fields(const value& row, std::set<std::string>& unknown_fields) {
   std::vector<std::string> unknown;
   std::size_t position = 0;
   bool has_match = false;
   const bool has_same_names = previous_type_ && row.type().is(previous_type_);
-  if (!has_same_names) previous_type_ = row.type();
+  if (!has_same_names) {
+    previous_type_ = row.type();
+    converts_.clear();
+    for (std::size_t i = 0; i < row.items().size() && previous_type_; ++i) {
+      converts_.push_back(may_need_conversion(previous_type_.field_type(i)));
+    }
+  }
   const bool is_object = for_each_field(row, [&](std::string_view name, const value& field) {
     if (position == guesses_.size()) guesses_.push_back(columns_.size());
     std::size_t& guess = guesses_[position++];
@@ -173,14 +245,15 @@ result<void> row_writer::match_fields(const value& row, std::set<std::string>& u
     }
     if (guess < columns_.size()) {
       fields_[guess] = &field;
-      if (previous_type_ && holds_times_[guess]) {
-        derived_[guess] = with_iso_times(columns_[guess].type, previous_type_.field_type(position - 1), field);
+      if (previous_type_ ? converts_[position - 1] : field.kind() >= value_kind::structure) {
+        const connect::schema type = previous_type_ ? previous_type_.field_type(position - 1) : connect::schema();
+        derived_[guess] = to_column_value(columns_[guess].type, type, field, options_.keeps_types);
         fields_[guess] = &derived_[guess];
       }
       has_match = true;
     } else if (match_nested(name, field, unknown)) {
       has_match = true;
-    } else if (!field.is_null()) {
+    } else if (!field.is_null() && (!options_.keeps_types || name != deletion_field)) {
       unknown.emplace_back(name);
     }
   });
@@ -209,7 +282,14 @@ bool row_writer::match_nested(std::string_view name, const value& items, std::ve
   }
   for (; at != index_.end() && at->first.starts_with(prefix); ++at) {
     std::vector<value> members;
-    for (const value& item : items.items()) members.push_back(item[std::string_view(at->first).substr(prefix.size())]);
+    const std::string_view member = std::string_view(at->first).substr(prefix.size());
+    const column_type& type = columns_[at->second].type;
+    for (const value& item : items.items()) {
+      const auto index = type.kind == type_kind::array && item.type() ? item.type().index_of(member) : std::nullopt;
+      members.push_back(
+          index ? to_column_value(type.children[0], item.type().field_type(*index), item[member], options_.keeps_types)
+                : item[member]);
+    }
     derived_[at->second] = value::array(members);
     fields_[at->second] = &derived_[at->second];
   }
@@ -244,7 +324,9 @@ result<void> row_writer::append_columns(std::string& to, const connect::schema& 
     if (field.is_null() && one.type.kind == type_kind::unsupported) continue;
     const bool holds_null = one.type.kind == type_kind::nullable || one.type.kind == type_kind::variant;
     const bool replaces_null = !is_omitted && field.is_null() && !holds_null;
-    if (replaces_null && options_.null_as_default == false) {
+    // A deletion has no values outside its key.
+    const bool is_filler = is_deletion_ && field.is_null() && !one.is_replacing_key;
+    if (replaces_null && !is_filler && options_.null_as_default == false) {
       return bad_data("column " + one.name + " can't hold a null (input_format_null_as_default=0)");
     }
     const bool takes_default = one.has_default && (is_omitted || replaces_null);
@@ -253,11 +335,13 @@ result<void> row_writer::append_columns(std::string& to, const connect::schema& 
     if (has_defaults_) to.push_back(takes_default ? '\1' : '\0');
     if (takes_default) continue;
     const std::size_t start = to.size();
-    if ((is_omitted && !row_type) || (replaces_null && options_.null_as_default == true)) {
+    if (is_filler || (is_omitted && (!row_type || one.role == column_role::version)) ||
+        (replaces_null && options_.null_as_default == true)) {
       append_empty_value(to, one.type);
     } else if (const auto done = append_value(to, one.type, field); !done) {
       to.resize(start);
-      if (const auto instead = find_substitute(one, row_type, field); instead && append_value(to, one.type, *instead))
+      if (const auto instead = find_substitute(one, row_type, field, options_.keeps_types);
+          instead && append_value(to, one.type, *instead))
         continue;
       return bad_data("column " + one.name + ": " +
                       (is_omitted ? "the record has no such field" : done.error().message));

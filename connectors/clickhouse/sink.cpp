@@ -9,6 +9,7 @@
 #include "common/task_note.hpp"
 #include "common/topic_lookup.hpp"
 #include "data/backoff.hpp"
+#include "data/opt_in_settings.hpp"
 
 namespace moldau::connectors::clickhouse {
 namespace {
@@ -49,11 +50,12 @@ result<void> report_positions(const sink_options& options, const sink_inspection
 
 }  // namespace
 
-connect::sink_declaration clickhouse_sink::declare(const connect::settings& /*given*/) {
+connect::sink_declaration clickhouse_sink::declare(const connect::settings& given) {
+  const bool marks_deletions = given.flag(data::opt_in::typed_values);
   return {.rows = connect::row_need::preferred,
           .text = connect::raw_values::parsed,
           .bytes = connect::raw_values::refused,
-          .deletions = connect::deletion_form::skipped,
+          .deletions = marks_deletions ? connect::deletion_form::marked_row : connect::deletion_form::skipped,
           .table = connect::table_origin::created_by_user,
           .allows_preview = true};
 }
@@ -93,7 +95,14 @@ void clickhouse_sink_task::enqueue(std::span<const record> records) {
   const record* previous = nullptr;
   std::vector<queued_record>* queue = nullptr;
   for (const record& one : records) {
-    if (one.value.is_null()) continue;
+    if (one.value.is_null()) {
+      if (options_.rows.keeps_types && !one.key.is_null() && !std::exchange(has_warned_of_tombstones_, true)) {
+        task_note(*context_).warn("tombstones", "The sink skips tombstones such as " + position_text(one) +
+                                                    ", so the table keeps their rows. A deletion needs a key with "
+                                                    "named fields, which the transform HoistField$Key can make");
+      }
+      continue;
+    }
     if (previous == nullptr || one.original_partition != previous->original_partition || one.topic != previous->topic ||
         one.original_topic != previous->original_topic) {
       queue = &streams_[{one.original_topic, one.original_partition, options_.table_for(one.topic)}].queue;

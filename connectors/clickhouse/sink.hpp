@@ -95,6 +95,7 @@ class clickhouse_sink_task final : public connect::sink_task {
   int failures_ = 0;
   /// Stays set after an exception in `put`, which fails the task and may leave lent records in the queues.
   bool is_in_put_ = false;
+  bool has_warned_of_tombstones_ = false;
   std::random_device random_;
 };
 

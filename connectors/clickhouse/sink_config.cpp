@@ -352,6 +352,7 @@ sink_options sink_options::from(const settings& with) {
     if (one.value != nullptr && (out.is_exactly_once || !one.is_for_exactly_once)) given[one.name] = one.value;
   }
   out.rows.opens_events = data::allows_implicit_rows(with);
+  out.rows.keeps_types = with.flag(data::opt_in::typed_values);
   out.rows.text = read_text_format(with);
   out.unsupported_settings = apply_parsing_settings(given, out.rows);
   return out;

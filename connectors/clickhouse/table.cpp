@@ -6,7 +6,8 @@ namespace moldau::connectors::clickhouse {
 
 bool table_definition::has_columns_of(const table_definition& other) const {
   return std::ranges::equal(columns, other.columns, [](const column& left, const column& right) {
-    return left.name == right.name && left.type.name == right.type.name && left.has_default == right.has_default;
+    return left.name == right.name && left.type.name == right.type.name && left.has_default == right.has_default &&
+           left.is_replacing_key == right.is_replacing_key && left.role == right.role;
   });
 }
 
@@ -16,8 +17,9 @@ result<table_definition> read_table(server& from, const table_name& name) {
                     from.query("SELECT engine, engine_full, timezone(), toString((SELECT count() FROM system.formats "
                                "WHERE name = 'RowBinaryWithNamesAndTypesAndDefaults')) FROM system.tables" +
                                in_database + " AND name = " + quote_text(name.table)));
-  MOLDAU_TRY_ASSIGN(const auto columns, from.query("SELECT name, type, default_kind FROM system.columns" + in_database +
-                                                   " AND table = " + quote_text(name.table) + " ORDER BY position"));
+  MOLDAU_TRY_ASSIGN(const auto columns,
+                    from.query("SELECT name, type, default_kind, toString(is_in_sorting_key) FROM system.columns" +
+                               in_database + " AND table = " + quote_text(name.table) + " ORDER BY position"));
   if (tables.empty() || columns.empty()) {
     return fail(errc::not_found, "The table " + name.sql() +
                                      " doesn't exist, or the user can't see it. Create it, or name another one in "
@@ -33,7 +35,10 @@ result<table_definition> read_table(server& from, const table_name& name) {
                        .allows_header_with_defaults = about.at(3) == "1"};
   for (const server::row& one : columns) {
     if (one.at(2) == "MATERIALIZED" || one.at(2) == "ALIAS") continue;
-    out.columns.push_back({.name = one[0], .type = parse_type(one[1], zone), .has_default = !one[2].empty()});
+    out.columns.push_back({.name = one[0],
+                           .type = parse_type(one[1], zone),
+                           .has_default = !one[2].empty(),
+                           .is_replacing_key = out.replaces_rows() && one.at(3) == "1"});
   }
   return out;
 }

@@ -20,6 +20,7 @@ struct table_definition {
   bool allows_header_with_defaults = false;
 
   [[nodiscard]] bool is_replicated() const { return engine.starts_with("Replicated") || engine.starts_with("Shared"); }
+  [[nodiscard]] bool replaces_rows() const { return engine.ends_with("ReplacingMergeTree"); }
   [[nodiscard]] bool has_columns_of(const table_definition& other) const;
 };
 

@@ -1,8 +1,21 @@
 #include "table_writer.hpp"
 
+#include <algorithm>
 #include <utility>
 
+#include "changes.hpp"
+#include "common/task_note.hpp"
+#include "data/copy_marks.hpp"
+
 namespace moldau::connectors::clickhouse {
+namespace {
+
+table_definition with_roles(table_definition table, const sink_options& options) {
+  if (options.rows.keeps_types) assign_roles(table);
+  return table;
+}
+
+}  // namespace
 
 std::string position_text(const connect::record& one) {
   return one.original_topic + "-" + std::to_string(one.original_partition) + " offset " +
@@ -14,7 +27,7 @@ table_writer::table_writer(server& on, const sink_options& options, connect::sin
     : server_(on),
       options_(options),
       context_(context),
-      table_(std::move(table)),
+      table_(with_roles(std::move(table), options)),
       rows_(table_.columns, options.rows) {}
 
 result<bool> table_writer::refresh() {
@@ -22,10 +35,15 @@ result<bool> table_writer::refresh() {
   if (options_.is_exactly_once && now.engine_clause != table_.engine_clause) {
     MOLDAU_TRY(check_deduplication(server_, now));
   }
+  now = with_roles(std::move(now), options_);
   const bool has_changed = !now.has_columns_of(table_);
   table_ = std::move(now);
-  if (has_changed) rows_ = row_writer(table_.columns, options_.rows);
-  return has_changed;
+  if (!has_changed) return false;
+  rows_ = row_writer(table_.columns, options_.rows);
+  for (const column& one : table_.columns) {
+    if (logged_fields_.erase(one.name) > 0) task_note(context_).warn(one.name + " in " + table_.name.sql(), "");
+  }
+  return true;
 }
 
 std::optional<insert_request> table_writer::prepare(std::span<queued_record> records) {
@@ -60,12 +78,18 @@ table_writer::encoded_batch table_writer::encode(std::span<queued_record> record
   body_.clear();
   for (queued_record& one : records) {
     if (one.is_reported) continue;
-    if (auto done = rows_.append(body_, one->value, out.unknown_fields); !done) {
+    if (options_.rows.keeps_types && !table_.replaces_rows() &&
+        std::ranges::count(one->headers, data::resent_header, &connect::header::name) > 0) {
+      out.lost_changes.insert(lost_change::resent_row);
+      continue;
+    }
+    if (auto done = rows_.append(body_, one->value, out.unknown_fields, one->key); !done) {
       out.misfits.emplace_back(&one, std::move(done.error().message));
     }
   }
+  out.lost_changes.merge(rows_.take_lost_changes());
   // Nothing is left out because of an outdated definition. Without a header, the server wouldn't notice a new type.
-  needs_refresh_ = !out.misfits.empty() || !out.unknown_fields.empty() || !has_header();
+  needs_refresh_ = !out.misfits.empty() || !out.unknown_fields.empty() || !out.lost_changes.empty() || !has_header();
   return out;
 }
 
@@ -79,10 +103,21 @@ result<void> table_writer::report(const encoded_batch& batch) {
   }
   for (const std::string& name : batch.unknown_fields) {
     if (logged_fields_.size() >= 1000 || !logged_fields_.insert(name).second) continue;
-    context_.log(
-        connect::severity::warning,
-        "The field " + name + " isn't written, because " + table_.name.sql() +
-            " has no such column. Set clickhouseSettings=input_format_skip_unknown_fields=0 to refuse such records");
+    const std::string start =
+        "The field " + name + " isn't written, because " + table_.name.sql() + " has no such column. ";
+    if (options_.rows.keeps_types && has_reported_) {
+      task_note(context_).warn(name + " in " + table_.name.sql(),
+                               start + "Add the column, or drop the field with the transform ReplaceField");
+    } else {
+      context_.log(connect::severity::warning,
+                   start + "Set clickhouseSettings=input_format_skip_unknown_fields=0 to refuse such records");
+    }
+  }
+  has_reported_ = true;
+  for (const lost_change lost : batch.lost_changes) {
+    if (!reported_changes_.insert(lost).second) continue;
+    task_note(context_).warn("lost change " + std::to_string(std::to_underlying(lost)) + " of " + table_.name.sql(),
+                             describe(lost, table_));
   }
   return {};
 }

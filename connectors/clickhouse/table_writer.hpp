@@ -56,6 +56,7 @@ class table_writer {
   struct encoded_batch {
     std::vector<std::pair<queued_record*, std::string>> misfits;
     std::set<std::string> unknown_fields;
+    std::set<lost_change> lost_changes;
   };
 
   encoded_batch encode(std::span<queued_record> records);
@@ -77,6 +78,9 @@ class table_writer {
   /// The last batch had to be checked against the table's current definition, so the next one probably has to be too.
   bool needs_refresh_ = false;
   std::set<std::string> logged_fields_;
+  std::set<lost_change> reported_changes_;
+  /// A field without a column that comes after the first batch is probably new in the source.
+  bool has_reported_ = false;
 };
 
 }  // namespace moldau::connectors::clickhouse

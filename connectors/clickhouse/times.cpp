@@ -3,10 +3,8 @@
 #include <array>
 #include <optional>
 #include <string_view>
-#include <vector>
 
 #include "data/calendar.hpp"
-#include "data/logical_types.hpp"
 #include "moldau/connect/connector.hpp"
 #include "numbers.hpp"
 
@@ -107,7 +105,8 @@ result<std::int64_t> ticks_at(const column_type& type, instant when) {
     return when.seconds / seconds_per_day;
   }
   const std::int64_t tick_ns = powers_of_ten[static_cast<std::size_t>(9 - type.scale)];
-  if (when.nanoseconds % tick_ns != 0) return bad_data("fractions of a second would be lost");
+  if (when.nanoseconds % tick_ns != 0)
+    return bad_data("fractions of a second would be lost. Give the column more digits");
   std::int64_t ticks = 0;
   if (__builtin_mul_overflow(when.seconds, powers_of_ten[static_cast<std::size_t>(type.scale)], &ticks) ||
       __builtin_add_overflow(ticks, when.nanoseconds / tick_ns, &ticks)) {
@@ -153,35 +152,6 @@ bool is_in_range(const column_type& type, std::int64_t ticks) {
 }
 
 }  // namespace
-
-value with_iso_times(const column_type& type, const connect::schema& from_type, const value& from) {
-  if (!from_type || from.is_null()) return from;
-  if (type.kind == type_kind::nullable) return with_iso_times(type.children[0], from_type, from);
-  if (type.kind == type_kind::array && from.kind() == value_kind::array) {
-    std::vector<value> items;
-    for (const value& item : from.items()) items.push_back(with_iso_times(type.children[0], from_type.items(), item));
-    return value::array(items);
-  }
-  if (type.kind == type_kind::tuple && from.type()) {
-    std::vector<value> fields(from.items().begin(), from.items().end());
-    for (std::size_t i = 0; i < type.children.size(); ++i) {
-      const std::size_t at = type.labels.empty() ? i : from.type().index_of(type.labels[i]).value_or(fields.size());
-      if (at < fields.size()) fields[at] = with_iso_times(type.children[i], from.type().field_type(at), fields[at]);
-    }
-    return value::structure(from.type(), fields);
-  }
-  const bool is_time_column = type.kind == type_kind::time;
-  if (!is_time_column && type.kind != type_kind::date && type.kind != type_kind::date_time) return from;
-  if (from.kind() != value_kind::int32 && from.kind() != value_kind::int64) return from;
-  const data::logical_type logical = data::logical_type_of(from_type);
-  // Text can't name a time beyond one day.
-  if (is_time_column && logical.fraction_digits == type.scale) return from;
-  if (logical.kind == data::logical_kind::date) return value::date(static_cast<std::int32_t>(from.integer()));
-  const value text = data::to_readable(from_type, from);
-  // Like any number, a local timestamp counts from 1970 in UTC, whatever the column's zone.
-  const bool lacks_zone = logical.kind == data::logical_kind::local_timestamp && text.kind() == value_kind::string;
-  return lacks_zone ? value(std::string(text.text()) + "Z") : text;
-}
 
 result<std::int64_t> ticks_of(const column_type& type, const value& from) {
   MOLDAU_TRY_ASSIGN(const std::int64_t ticks, unchecked_ticks_of(type, from));

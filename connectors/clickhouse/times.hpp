@@ -16,9 +16,4 @@ inline constexpr std::int64_t last_day = 120'529;
 /// Errors: `bad_data` with the reason, if digits would be lost or the value is out of the type's range.
 [[nodiscard]] result<std::int64_t> ticks_of(const column_type& type, const connect::value& from);
 
-/// Turns Debezium's dates and times into ISO 8601 wherever the column has a date or time type, because their numbers
-/// needn't be in the column's unit. `from_type` may be none.
-[[nodiscard]] connect::value with_iso_times(const column_type& type, const connect::schema& from_type,
-                                            const connect::value& from);
-
 }  // namespace moldau::connectors::clickhouse

@@ -65,7 +65,7 @@ class DeferredInsert : public testing::Test {
 
   scripted_server::response respond(const scripted_server::request& got) {
     if (got.body.contains("system.tables")) return {200, R"(["Memory","Memory","UTC","1"])"};
-    if (got.body.contains("system.columns")) return {200, R"(["id","Int8",""])"};
+    if (got.body.contains("system.columns")) return {200, R"(["id","Int8","","0"])"};
     const std::string rows = got.body.substr(got.body.find("Int8") + 4);
     const std::size_t token_at = got.line.find(token_setting);
     std::unique_lock locked(mutex_);

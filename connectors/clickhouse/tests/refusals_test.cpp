@@ -79,6 +79,53 @@ TEST(RowWriter, GivesANullItsFieldsDefaultOnlyIfTheColumnCannotHoldIt) {
   EXPECT_THAT(write_one_column("Int8", null_of(connect::schema::int32())), HasSubstr("column n"));
 }
 
+std::string write_typed(const std::string& column_type, const connect::schema& type, const value& field) {
+  row_writer rows({{.name = "n", .type = parse_type(column_type)}}, {.keeps_types = true});
+  std::string out;
+  std::set<std::string> unknown;
+  const value row = type ? value::structure(connect::schema::structure("t.Value").field("n", type), {field})
+                         : value::map({{"n", field}});
+  const auto done = rows.append(out, row, unknown);
+  EXPECT_TRUE(done) << column_type << ": " << done.error().message;
+  return out;
+}
+
+TEST(RowWriter, WritesALogicalValueLikeItsTextAlsoInsideOtherTypes) {
+  using connect::schema;
+  const schema unscaled = schema::structure("io.debezium.data.VariableScaleDecimal")
+                              .field("scale", schema::int32())
+                              .field("value", schema::bytes());
+  const value one_and_a_half = value::structure(unscaled, {1, value::bytes(as_bytes("\x0f"))});
+  const auto micros = [](const char* name) { return schema::int64().named(std::string("io.debezium.time.") + name); };
+  struct example {
+    schema type;
+    value given;
+    std::string text;
+    std::vector<std::string> columns;
+  };
+  const std::vector<example> examples = {
+      {unscaled, one_and_a_half, "1.5", {"Decimal(18, 4)", "Float64", "Float32"}},
+      {schema::int32().named("io.debezium.time.Date"), 19723, "2024-01-01", {"Date", "Date32", "DateTime"}},
+      {schema::date(), value::date(19723), "2024-01-01", {"Date", "FixedString(10)"}},
+      {schema::timestamp(), value::timestamp(1500), "1970-01-01T00:00:01.500Z", {"DateTime64(6)"}},
+      {micros("MicroTime"), std::int64_t{36'000'000'000}, "10:00:00", {"Time", "Time64(6)"}},
+      {micros("MicroTimestamp"), std::int64_t{1'000'001}, "1970-01-01T00:00:01.000001", {"DateTime64(9)"}}};
+  for (auto [type, given, text, columns] : examples) {
+    columns.insert(columns.end(), {"String", "LowCardinality(Nullable(String))"});
+    for (const std::string& name : columns) {
+      SCOPED_TRACE(text + " in " + name);
+      const std::string wanted = write_typed(name, {}, text);
+      const schema pair = schema::structure("t.Pair").field("k", type);
+      EXPECT_EQ(write_typed(name, type, given), wanted);
+      EXPECT_EQ(write_typed("Array(" + name + ")", schema::array(type), value::array({given})), "\1" + wanted);
+      EXPECT_EQ(write_typed("Tuple(k " + name + ")", pair, value::structure(pair, {given})), wanted);
+      EXPECT_EQ(
+          write_typed("Map(String, " + name + ")", schema::map(schema::string(), type), value::map({{"k", given}})),
+          "\1\1k" + wanted);
+    }
+  }
+}
+
 TEST(RowWriter, TakesAnEmptyCellForNullUnlessTheColumnHoldsText) {
   EXPECT_EQ(write_one_column("Nullable(Date)", json(R"({"n":""})")), "\1");
   EXPECT_EQ(write_one_column("Nullable(String)", json(R"({"n":""})")), std::string(2, '\0'));
