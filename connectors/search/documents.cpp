@@ -135,14 +135,6 @@ value with_dates(const schema& type, const value& one, const value& mapping, con
   return one.type() ? value::structure(one.type(), items) : value::array(items);
 }
 
-/// A value without a schema may still be a date or a time.
-schema type_or_own(const schema& type, const value& one) {
-  if (type) return type;
-  if (one.kind() == value_kind::date) return schema::date();
-  if (one.kind() == value_kind::time) return schema::time();
-  return one.kind() == value_kind::timestamp ? schema::timestamp() : one.type();
-}
-
 bool is_text_field(std::string_view field_type) {
   return field_type.contains("text") || field_type.contains("keyword") || field_type == "wildcard";
 }
@@ -238,7 +230,12 @@ void append_mapping(std::string& to, const schema& type, bool keeps_types) {
   const auto simple = [&](const std::string& kind) { to += R"({"type":")" + kind + "\"}"; };
   using enum data::logical_kind;
   const data::logical_kind logical = keeps_types ? data::logical_type_of(type).kind : none;
-  if (name == decimal_name || logical == decimal) return simple("double");
+  if (logical == decimal) {
+    // The keyword finds a number with more digits than a double has.
+    to += R"({"type":"double","fields":{"keyword":{"type":"keyword","ignore_above":256}}})";
+    return;
+  }
+  if (name == decimal_name) return simple("double");
   if (logical == time || logical == duration) return simple("keyword");
   if (!keeps_types && (name == date_name || name == time_name || name == timestamp_name)) return simple("date");
   if (is_calendar_type(type)) {
@@ -250,6 +247,8 @@ void append_mapping(std::string& to, const schema& type, bool keeps_types) {
     to += R"({"type":"text","fields":{"keyword":{"type":"keyword","ignore_above":256}}})";
     return;
   }
+  // The source's column may be widened later, but a mapping can't be.
+  if (keeps_types && type.type() >= schema_type::int8 && type.type() <= schema_type::int32) return simple("long");
   if (type.type() == schema_type::array && type.items()) return append_mapping(to, type.items(), keeps_types);
   // A map's names are only known when the documents come.
   static const std::map<schema_type, std::string> field_types{
@@ -269,6 +268,13 @@ void append_mapping(std::string& to, const schema& type, bool keeps_types) {
 }
 
 }  // namespace
+
+schema type_or_own(const schema& type, const value& one) {
+  if (type) return type;
+  if (one.kind() == value_kind::date) return schema::date();
+  if (one.kind() == value_kind::time) return schema::time();
+  return one.kind() == value_kind::timestamp ? schema::timestamp() : one.type();
+}
 
 offset_use use_of_offsets(std::string_view topic, const search_options& options) {
   if (options.has_generated_ids && !options.upserts) return offset_use::none;
@@ -333,9 +339,15 @@ result<bulk_item> item_for(const record& one, const search_options& options, con
   return out;
 }
 
-std::string mapping_for(const schema& type, bool keeps_types) {
+std::string field_mapping_for(const schema& type) {
   std::string out;
-  if (type && type.type() == schema_type::structure) append_mapping(out, type, keeps_types);
+  append_mapping(out, type, true);
+  return out;
+}
+
+std::string mapping_for(const schema& type) {
+  std::string out;
+  if (type && type.type() == schema_type::structure) append_mapping(out, type, false);
   return out;
 }
 

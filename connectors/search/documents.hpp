@@ -42,7 +42,13 @@ struct index_layout {
 [[nodiscard]] result<bulk_item> item_for(const connect::record& one, const search_options& options,
                                          const index_layout& layout = {});
 
+/// A value without a schema may still be a date or a time.
+[[nodiscard]] connect::schema type_or_own(const connect::schema& type, const connect::value& one);
+
+/// The mapping of a field with typed values of this schema, as JSON.
+[[nodiscard]] std::string field_mapping_for(const connect::schema& type);
+
 /// The mapping of an index for records with this schema, as JSON; empty if the schema is no structure.
-[[nodiscard]] std::string mapping_for(const connect::schema& type, bool keeps_types = false);
+[[nodiscard]] std::string mapping_for(const connect::schema& type);
 
 }  // namespace moldau::connectors::search

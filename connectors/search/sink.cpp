@@ -10,6 +10,7 @@
 #include "common/topic_lookup.hpp"
 #include "data/backoff.hpp"
 #include "data/json.hpp"
+#include "data/logical_types.hpp"
 
 namespace moldau::connectors::search {
 
@@ -18,6 +19,9 @@ namespace {
 using namespace connect;  // NOLINT(google-build-using-namespace)
 
 constexpr std::int64_t longest_backoff_ms = 30'000;
+/// Bounds the status for documents whose field names are data.
+constexpr std::size_t warnings_max = 20;
+constexpr int mapping_attempts_max = 5;
 
 bool is_transient(const http_response& response) {
   return response.status >= 400 && refusal::of(response).classify() == refusal::kind::transient;
@@ -34,6 +38,14 @@ std::string place_text(const record& one) {
 
 std::string refusal_text(const bulk_item& item, const refusal& why) {
   return place_text(*item.from) + ": the index " + item.index + " refuses the document: " + why.text();
+}
+
+value newest_mapping(const http_response& known) {
+  // Behind an alias or a data stream, the newest index has the highest name.
+  const value indexes = data::parse_json(known.body).value_or(value());
+  std::string_view newest;
+  for (std::size_t i = 0; i < indexes.map_size(); ++i) newest = std::max(newest, indexes.map_key(i).text());
+  return indexes[newest]["mappings"];
 }
 
 }  // namespace
@@ -133,11 +145,13 @@ result<value> search_sink_task::prepare_index(const record& first, const std::st
       return refusal::of(there).to_error("Looking for the index " + index);
     }
   }
-  const auto& without = options_.topics_without_schemas;
-  const bool has_schema = !options_.ignores_schemas && std::ranges::find(without, first.topic) == without.end();
+  if (options_.keeps_types) {
+    fields_.erase(index);
+    return map_fields(first);
+  }
   const std::string mapping =
-      has_schema && options_.data_stream.empty() ? mapping_for(first.value_schema, options_.keeps_types) : "";
-  if (mapping.empty() && !first.value.type() && !options_.keeps_types) return value();
+      uses_schema_of(first.topic) && options_.data_stream.empty() ? mapping_for(first.value_schema) : "";
+  if (mapping.empty() && !first.value.type()) return value();
   MOLDAU_TRY_ASSIGN(const http_response known, ask("GET", path + "/_mapping"));
   if (is_transient(known)) return refusal::of(known).to_error("Reading the mapping of " + index);
   if (!mapping.empty() && known.status < 400 && !known.body.contains("\"properties\"")) {
@@ -145,16 +159,68 @@ result<value> search_sink_task::prepare_index(const record& first, const std::st
     if (made.status >= 400) return refusal::of(made).to_error("Setting the mapping of " + index);
     return data::parse_json(mapping);
   }
-  // Behind an alias or a data stream, the newest index has the highest name.
-  const value indexes = data::parse_json(known.body).value_or(value());
-  std::string_view newest;
-  for (std::size_t i = 0; i < indexes.map_size(); ++i) newest = std::max(newest, indexes.map_key(i).text());
-  return indexes[newest]["mappings"];
+  return newest_mapping(known);
+}
+
+bool search_sink_task::uses_schema_of(const std::string& topic) const {
+  return !options_.ignores_schemas && std::ranges::count(options_.topics_without_schemas, topic) == 0;
+}
+
+result<value> search_sink_task::read_mapping(const std::string& index) {
+  MOLDAU_TRY_ASSIGN(const http_response known, ask("GET", "/" + url_part(index) + "/_mapping"));
+  if (is_transient(known)) return refusal::of(known).to_error("Reading the mapping of " + index);
+  return newest_mapping(known);
+}
+
+result<value> search_sink_task::map_fields(const record& one) {
+  const std::string index = index_for(one.topic, options_);
+  if (!fields_.contains(index)) {
+    MOLDAU_TRY_ASSIGN(const value mapping, read_mapping(index));
+    fields_.emplace(index, mapping);
+  }
+  const bool uses_schema = uses_schema_of(one.topic);
+  const value document = uses_schema || !one.value_schema ? one.value : data::to_readable(one.value_schema, one.value);
+  const auto compare = [&] {
+    return fields_.at(index).compare(uses_schema ? one.value_schema : schema(), document, options_.has_compact_maps);
+  };
+  index_fields::findings found = compare();
+  // Another task may have mapped one of the fields first, which fails the request for all of them.
+  for (int attempt = 0; attempt < mapping_attempts_max && !found.additions.empty(); ++attempt) {
+    if (fixed_mappings_.contains(index) || refused_additions_ == std::pair(index, found.additions)) break;
+    MOLDAU_TRY_ASSIGN(const std::string why, add_fields(index, found.additions));
+    const std::string sent = std::exchange(found, compare()).additions;
+    if (found.additions != sent) continue;
+    refused_additions_ = {index, sent};
+    if (why.empty() || !warned_subjects_.insert(index).second) break;
+    task_note(*context_).warn("mapping of " + index,
+                              "The cluster guesses the types of new fields in the index " + index +
+                                  ", and may round their numbers, because it has refused the sink's mapping: " + why);
+  }
+  for (const auto& [field, loss] : found.losses) {
+    const std::string subject = "field " + field + " of the index " + index;
+    if (warned_subjects_.size() >= warnings_max || !warned_subjects_.insert(subject).second) continue;
+    task_note(*context_).warn(subject, "The " + subject + " " + loss);
+  }
+  return fields_.at(index).mapping();
+}
+
+result<std::string> search_sink_task::add_fields(const std::string& index, const std::string& additions) {
+  MOLDAU_TRY_ASSIGN(const http_response made, ask("PUT", "/" + url_part(index) + "/_mapping", additions));
+  if (is_transient(made)) return refusal::of(made).to_error("Setting the mapping of " + index);
+  if (made.status == 401 || made.status == 403) fixed_mappings_.insert(index);
+  MOLDAU_TRY_ASSIGN(const value mapping, read_mapping(index));
+  fields_.insert_or_assign(index, index_fields(mapping));
+  return made.status >= 400 ? refusal::of(made).text() : "";
 }
 
 result<index_layout> search_sink_task::layout_for(const record& one) {
   const std::pair key(one.topic, one.original_topic);
-  if (const auto known = layouts_.find(key); known != layouts_.end()) return known->second;
+  if (const auto known = layouts_.find(key); known != layouts_.end()) {
+    if (options_.keeps_types && !one.value.is_null()) {
+      MOLDAU_TRY_ASSIGN(known->second.mapping, map_fields(one));
+    }
+    return known->second;
+  }
   index_layout out;
   auto item = item_for(one, options_);
   if (!item || one.value.is_null()) return out;
@@ -240,6 +306,7 @@ void search_sink_task::close(std::span<const topic_offset> partitions) {
     skipped_.forget(one);
   }
   layouts_.clear();
+  fields_.clear();
   replacing_.clear();
   suspects_.clear();
 }

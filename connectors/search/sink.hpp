@@ -14,6 +14,7 @@
 #include "common/http/http_client.hpp"
 #include "common/name_collisions.hpp"
 #include "documents.hpp"
+#include "index_fields.hpp"
 #include "known_ids.hpp"
 #include "moldau/connect/sink_declaration.hpp"
 #include "refusals.hpp"
@@ -54,6 +55,13 @@ class search_sink_task : public connect::sink_task {
   result<index_layout> layout_for(const connect::record& one);
   /// Returns the mapping, if the record has a schema.
   result<connect::value> prepare_index(const connect::record& first, const std::string& index);
+  /// Null if the user may not read it, or the index doesn't exist.
+  result<connect::value> read_mapping(const std::string& index);
+  /// Maps the record's new fields, warns of values that the mapping changes, and returns the mapping.
+  result<connect::value> map_fields(const connect::record& one);
+  /// Returns the cluster's reason if it refuses them.
+  result<std::string> add_fields(const std::string& index, const std::string& additions);
+  [[nodiscard]] bool uses_schema_of(const std::string& topic) const;
   /// Warns if two topics' names become one index's.
   void check_index_name(const std::string& topic);
   /// For documents whose ids are made of offsets.
@@ -94,6 +102,13 @@ class search_sink_task : public connect::sink_task {
   name_collisions index_names_;
   /// By the routed and the original topic.
   std::map<std::pair<std::string, std::string>, index_layout> layouts_;
+  /// By index, with `keeps_types`.
+  std::map<std::string, index_fields> fields_;
+  /// Indexes whose mapping the user may not change.
+  std::set<std::string> fixed_mappings_;
+  /// The index and the body of the last request that added no field.
+  std::pair<std::string, std::string> refused_additions_;
+  std::set<std::string> warned_subjects_;
   std::set<std::pair<std::string, std::int32_t>> replacing_;
   skipped_records skipped_;
   /// Records of this `put` that were refused for an unknown reason while the cluster took other writes. A second

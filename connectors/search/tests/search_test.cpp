@@ -378,7 +378,7 @@ TEST(SearchDocuments, TypedValuesAreTextAndNumbersUnlessTheMappingCannotReadThem
   };
   const std::string times = R"({"day":"1970-01-02","at":"23:59:59.500","seen":{"k":["1970-01-02T00:00:00Z"]},)";
   EXPECT_EQ(written(row, "{}"), times + "\"n\":10.0}\n");
-  EXPECT_EQ(written(row, mapping_for(type, true)), times + "\"n\":10}\n");
+  EXPECT_EQ(written(row, field_mapping_for(type)), times + "\"n\":10}\n");
   EXPECT_TRUE(written(row, R"({"properties":{"day":{"type":"date","format":"epoch_millis"},"at":{"type":"long"}}})")
                   .starts_with(R"({"day":86400000,"at":86399500000,)"));
   EXPECT_EQ(written(value::map({{"a", 1}, {"day", value::date(1)}}), "{}"), "{\"a\":1,\"day\":\"1970-01-02\"}\n");
