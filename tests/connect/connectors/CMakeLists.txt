@@ -12,6 +12,10 @@ moldau_test(connectors.guide ${pipelines} UNITTEST test_guide)
 moldau_test(connectors.whole_copy ${pipelines} UNITTEST test_whole_copy.WholeCopy)
 moldau_test(connectors.whole_copy_pairs KIND interop UNITTEST test_whole_copy.EveryPair test_whole_copy.ToLakes
             NEEDS sql_engine parquet PACKAGES test_databases test_java TIMEOUT 900 ${common})
+# It downloads MongoDB, chDB and OpenSearch.
+moldau_test(connectors.whole_copy_analytics KIND interop LOCKS maven REQUIRES interop_peers
+            UNITTEST test_whole_copy.ToClickHouse test_whole_copy.ToSearch test_edition_analytics
+            NEEDS sql_engine PACKAGES test_databases TIMEOUT 900 ${common})
 # It downloads chDB, which is large.
 moldau_test(connectors.clickhouse KIND interop UNITTEST test_clickhouse ${common}
             ENVIRONMENT MOLDAU_CLICKHOUSE_TESTS=$<TARGET_FILE:clickhouse_connector_tests>)

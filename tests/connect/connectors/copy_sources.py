@@ -2,6 +2,7 @@
 
 import sqlite3
 from contextlib import closing
+from decimal import Decimal
 
 import column_types
 from column_types import literal
@@ -123,6 +124,7 @@ class MongoSource(Table):
 
     def write(self, key, version, cells, is_new):
         wrappers = {"decimal": self.bson.Decimal128, "objectId": self.bson.ObjectId}
+        wrappers["mixed"] = lambda one: self.bson.Decimal128(one) if isinstance(one, Decimal) else one
         document = {name: wrappers.get(self.columns[name].declared, lambda same: same)(cell) if cell is not None else None
                     for name, cell in cells.items()}
         self.collection.replace_one({"_id": self.bson.ObjectId(key)}, {"version": version} | document, upsert=is_new)

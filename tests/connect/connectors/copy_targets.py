@@ -6,8 +6,10 @@ import json
 import uuid
 from decimal import Decimal
 
+from column_types import Column
 from pipelines import UPSERTS
-from testbed.servers import iceberg, minio
+from testbed.servers import clickhouse, iceberg, minio
+from testbed.worker import call
 
 
 def parse_clock(text):
@@ -54,9 +56,15 @@ class Target:
     takes_documents = True
     # Notes that the status may have.
     notes = ()
+    # The columns that each of two migrations adds.
+    added_columns = 1
+    more_document_types = ()
 
     def __init__(self, test, name):
         self.test, self.name = test, name
+
+    def add_column(self, name, column):
+        """For a sink that leaves the columns to its user."""
 
     def holds(self, value):
         return True
@@ -248,6 +256,102 @@ class Iceberg(Target):
 
     def parse_bytes(self, raw):
         return bytes.fromhex(raw)
+
+
+CHANGING_NUMBERS = [Column("mixed", "number", [5, 4.5, 7]), Column("mixed", "number", [1, 2, Decimal("1234567.89")])]
+
+
+class ClickHouse(Target):
+    """The guide's table for captured changes. Its columns have the types that a user would choose."""
+
+    column_types = {"boolean": "Bool", "integer": "Int64", "decimal": "Decimal(38, 12)", "number": "Decimal(38, 12)",
+                    "unsigned": "UInt64", "float": "Float64", "uuid": "UUID", "date": "Date32",
+                    "timestamp": "DateTime64(6, 'UTC')", "instant": "DateTime64(6, 'UTC')"}
+    added_columns = 3
+    more_document_types = CHANGING_NUMBERS
+
+    def __init__(self, test, name):
+        super().__init__(test, name)
+        self.columns, self.key = {"version": "number"}, None
+
+    def definition(self, name):
+        return f"{name} Nullable({self.column_types.get(self.columns[name], 'String')})"
+
+    def add_column(self, name, column):
+        self.columns[name] = column.meaning
+        if self.key:
+            self.test.clickhouse.query(f"ALTER TABLE {self.name} ADD COLUMN {self.definition(name)}")
+
+    def settings(self, topic):
+        self.key = "_id" if self.name in self.test.mongodb.client.shop.list_collection_names() else "id"
+        self.test.clickhouse.query(
+            f"CREATE TABLE {self.name} ({self.key} String, {', '.join(map(self.definition, self.columns))}, _version UInt64, "
+            f"__deleted UInt8) ENGINE = ReplacingMergeTree(_version, __deleted) ORDER BY {self.key}")
+        return {"connector.class": "com.clickhouse.kafka.connect.ClickHouseSinkConnector", "hostname": "127.0.0.1",
+                "port": self.test.clickhouse.port, "password": clickhouse.PASSWORD, "topics": topic,
+                "topic2TableMap": f"{topic}={self.name}"}
+
+    def holds(self, value):
+        """ClickHouse's dates end in 2299."""
+        return not isinstance(value, datetime.date) or value.year < 2300 or not self.column_types
+
+    def cells(self):
+        names = [self.key, *self.columns]
+        texts = ", ".join(f"hex(toString({name}))" for name in names)
+        lines = self.test.clickhouse.query(f"SELECT {texts}, 0 FROM {self.name} FINAL").splitlines()
+        return [{name: (None, self.decode(name, raw)) for name, raw in zip(names, line.split("\t"), strict=False)}
+                for line in lines]
+
+    def decode(self, name, raw):
+        if raw == "\\N":
+            return None
+        return bytes.fromhex(raw) if self.columns.get(name) == "bytes" else bytes.fromhex(raw).decode()
+
+
+class ClickHouseText(ClickHouse):
+    """Every column is a String."""
+
+    column_types = {}
+
+
+class Search(Target):
+    """A cell's type is that of its mapping. Queries use doc values, so one of a field's must equal its number."""
+
+    types = by_meaning(boolean="boolean", long="integer number list", double="decimal unsigned number float", float="float",
+                       text="text object_id uuid bits json document", keyword="time duration", binary="bytes",
+                       date="date timestamp instant", object="document")
+    # A double can't hold every BIGINT UNSIGNED.
+    notes = ("The field c",)
+    added_columns = 4
+    more_document_types = CHANGING_NUMBERS
+
+    def settings(self, topic):
+        self.index = topic
+        return {"connector.class": "io.confluent.connect.elasticsearch.ElasticsearchSinkConnector", "topics": topic,
+                "connection.url": self.test.search.url, "behavior.on.null.values": "delete"}
+
+    def ask(self, method, path, body=None):
+        answer = call(self.test.search.url, method, f"/{self.index}/{path}", body)
+        return json.loads(answer.text, parse_float=Decimal) if answer.status == 200 else {}
+
+    def cells(self):
+        self.ask("POST", "_refresh")
+        fields = self.ask("GET", "_mapping").get(self.index, {}).get("mappings", {}).get("properties", {})
+        indexed = {name: [name, *(f"{name}.{other}" for other in field.get("fields", []))]
+                   for name, field in fields.items() if field.get("type") in ("long", "integer", "float", "double")}
+        found = self.ask("POST", "_search", {"size": 1000, "docvalue_fields": sum(indexed.values(), [])})
+
+        def cell(hit, name, raw):
+            seen = [Decimal(one) for field in indexed.get(name, []) for one in hit.get("fields", {}).get(field, [])]
+            if name in indexed and isinstance(raw, int | Decimal) and raw not in seen:
+                return f"whose queries see {seen}", raw
+            return fields[name].get("type", "object") if name in fields else None, raw
+
+        return [{name: cell(hit, name, raw) for name, raw in hit["_source"].items()} | {"id": (None, hit["_id"])}
+                for hit in found.get("hits", {}).get("hits", [])]
+
+    def parse_bytes(self, raw):
+        return base64.b64decode(raw)
 
 
 LIGHT_TARGETS = [Postgres, MariaDb, Sqlite, File, MongoDb]

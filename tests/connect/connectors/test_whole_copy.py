@@ -12,9 +12,9 @@ from decimal import Decimal
 
 from column_types import Column
 from copy_sources import SOURCES, MongoSource
-from copy_targets import LIGHT_TARGETS, Iceberg, Parquet, Postgres
+from copy_targets import LIGHT_TARGETS, ClickHouse, ClickHouseText, Iceberg, Parquet, Postgres, Search
 from pipelines import EDITION, PLAIN_JSON, PipelineTest, transform
-from testbed.servers import iceberg, minio, mongodb
+from testbed.servers import clickhouse, iceberg, minio, mongodb, opensearch
 from testbed.waiting import poll
 
 # PostgreSQL has a slot for each.
@@ -36,13 +36,16 @@ class Scenario:
         self.source = sources[seed % len(sources)](test, self.name)
         self.format = self.random.choice(JSON_FORMATS if self.source.infers_schemas else FORMATS)
         self.partitions = self.random.choice([1, 3])
-        types = self.random.sample(self.source.types, len(self.source.types))
+        types = [*self.source.types, *(self.target.more_document_types if isinstance(self.source, MongoSource) else ())]
+        types = self.random.sample(types, len(types))
         self.all_columns = {f"c{i}": column for i, column in enumerate(types)}
         self.transform = self.random.choice([
             {}, transform("Cast$Value", spec="version:int64"), transform("ReplaceField$Value", renames="absent:other"),
             transform("Sql", query="SELECT * REPLACE (coalesce(c0, c0) AS c0, version + 0 AS version) FROM record")])
         self.rows, self.row_count, self.version = {}, 0, 0
-        self.source.create(dict(list(self.all_columns.items())[:-2]))
+        self.source.create(dict(list(self.all_columns.items())[:-2 * self.target.added_columns]))
+        for name, column in self.source.columns.items():
+            self.target.add_column(name, column)
 
     def __str__(self):
         return (f"{self.name}: {type(self.source).__name__}, {self.format}, {self.transform.get('transforms.t.type')}, "
@@ -70,7 +73,9 @@ class Scenario:
         self.source.commit()
 
     def add_column(self):
-        self.source.add_column(*list(self.all_columns.items())[len(self.source.columns)])
+        for name, column in list(self.all_columns.items())[len(self.source.columns):][:self.target.added_columns]:
+            self.target.add_column(name, column)
+            self.source.add_column(name, column)
 
     def differences(self):
         """In a file, a row's last version counts."""
@@ -176,6 +181,30 @@ class ToLakes(WholeCopy):
         cls.minio = cls.enterClassContext(minio.Minio(cls.folder / "minio"))
         cls.minio.call("PUT", "/lake")
         cls.iceberg = cls.enterClassContext(iceberg.Catalog(cls.folder / "catalog"))
+
+
+class ToClickHouse(WholeCopy):
+    # Each has a seed for each source.
+    targets = [ClickHouse, ClickHouseText]
+    seeds = "0-17"
+
+    @classmethod
+    def setUpClass(cls):
+        super().setUpClass()
+        cls.clickhouse = clickhouse.ClickHouse(cls.folder)
+        cls.addClassCleanup(cls.clickhouse.kill)
+
+
+class ToSearch(WholeCopy):
+    targets = [Search]
+    seeds = "0-8"
+
+    @classmethod
+    def setUpClass(cls):
+        super().setUpClass()
+        cls.search = opensearch.OpenSearch(cls.folder)
+        cls.addClassCleanup(cls.search.kill)
+        cls.search.start()
 
 
 if __name__ == "__main__":
