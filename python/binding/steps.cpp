@@ -3,6 +3,7 @@
 #include "moldau/streams/grouped.hpp"
 #include "moldau/streams/suppress.hpp"
 #include "python/binding/builder.hpp"
+#include "streams/topology/topology_parts.hpp"
 
 /// The steps of streams and tables that neither aggregate nor join. Their node names are those of the C++ DSL.
 namespace moldau::python {
@@ -80,6 +81,17 @@ void run_peek(const step_function& look, untyped_record in, context& here) {
   here.forward(in);
 }
 
+/// Whether the program itself makes the nulls that reach a step behind this node: the tombstones of merged sessions, or
+/// the results of a function that a filter follows.
+bool has_own_nulls(const streams::topology_parts& parts, const std::string& name, bool is_filter) {
+  const auto found = parts.nodes.find(name);
+  if (found == parts.nodes.end()) return false;
+  const streams::node_spec& node = found->second;
+  if (node.windows) return node.windows->size_ms == 0;
+  if (is_filter && (node.is_user_processor || name.starts_with("KSTREAM-MAP"))) return true;
+  return node.parents.size() == 1 && has_own_nulls(parts, node.parents.front(), /*is_filter=*/false);
+}
+
 flow_position add_stream_step(const flow_position& from, const std::string& kind, const function_ptr& function,
                               const std::string& name) {
   static const std::map<std::string_view, record_step> steps{
@@ -87,12 +99,14 @@ flow_position add_stream_step(const flow_position& from, const std::string& kind
       {"FLATMAP", run_flat_map},      {"PEEK", run_peek},   {"FLATMAPVALUES", run_flat_map_values},
       {"KEY-SELECT", run_select_key}, {"FOREACH", run_peek}};
   const bool forwards_nulls = kind == "MAPVALUES" || kind == "PEEK";
+  const bool expects_nulls = has_own_nulls(from.in->parts(), from.node, kind == "FILTER");
   return streams::add_step(from, "KSTREAM-" + kind + "-", name,
-                           streams::detail::supply([function, forwards_nulls, run = steps.at(kind)](
+                           streams::detail::supply([function, forwards_nulls, expects_nulls, run = steps.at(kind)](
                                                        const untyped_record& in, context& here) {
                              if (function->accepts(in.value)) return run(*function, in, here);
                              if (forwards_nulls) return here.forward(in);
-                             here.drop("its value is null, and its stream wasn't read with nulls=True");
+                             if (!expects_nulls)
+                               here.drop("its value is null, and its stream wasn't read with nulls=True");
                            }));
 }
 

@@ -51,7 +51,8 @@ class row_joiner final : public processor {
       ++counts_->lookups;
       if (!found) ++counts_->misses;
     }
-    if (found && timestamp_ms > in.timestamp_ms) node_->note_later_row(timestamp_ms - in.timestamp_ms);
+    // The later change may also have removed the row.
+    if (timestamp_ms > in.timestamp_ms) node_->note_later_row(timestamp_ms - in.timestamp_ms);
     if (!found && !may_miss_) return;
     untyped_record out = in;
     out.value = how_.join(in.key, in.value, found ? row_->get() : nullptr, *result_);

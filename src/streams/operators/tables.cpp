@@ -5,8 +5,10 @@
 
 #include "moldau/streams/calls.hpp"
 #include "moldau/streams/steps.hpp"
+#include "streams/operators/producer_jitter.hpp"
 #include "streams/operators/skipped_rows.hpp"
 #include "streams/operators/table_state.hpp"
+#include "streams/state/deletion_times.hpp"
 #include "streams/state/replaced_rows.hpp"
 #include "streams/topology/time_order.hpp"
 #include "streams/topology/topology_parts.hpp"
@@ -14,18 +16,24 @@
 namespace moldau::streams {
 namespace {
 
+/// If it finds no row, `get_as_of` gives the time of the row's deletion, as far as the store knows it.
 class stored_reader final : public row_reader {
  public:
-  stored_reader(key_value_store& in, serde_ptr key, serde_ptr value) : rows_(in, std::move(key), std::move(value)) {}
+  stored_reader(key_value_store& in, const serde_ptr& key, serde_ptr value)
+      : rows_(in, key, std::move(value)), key_(key), deletions_(dynamic_cast<const deletion_times*>(&in)) {}
   bool get(const void* key, any_value& into, std::int64_t& timestamp_ms) override {
     return rows_.get(key, into, timestamp_ms);
   }
   bool get_as_of(const void* key, std::int64_t time_ms, any_value& into, std::int64_t& timestamp_ms) override {
-    return rows_.get_as_of(key, time_ms, into, timestamp_ms);
+    if (rows_.get_as_of(key, time_ms, into, timestamp_ms)) return true;
+    if (deletions_ != nullptr) timestamp_ms = deletions_->deletion_ms(*key_.write(key));
+    return false;
   }
 
  private:
   typed_rows rows_;
+  value_writer key_;
+  const deletion_times* deletions_;
 };
 
 class leading_reader final : public row_reader {
@@ -75,11 +83,15 @@ class table_updater final : public processor {
     if (state_.store.empty()) return;
     rows_ = std::make_unique<typed_rows>(here().store<key_value_store>(state_.store), key_, value_);
     old_ = value_->make_value();
+    auto& store = here().store<key_value_store>(state_.store);
+    if (dynamic_cast<versioned_store*>(&store) == nullptr) unversioned_ = &store;
+    highest_ms_ = here().stream_time_ms();
   }
 
   void process(const untyped_record& in) override {
     if (in.key == nullptr) return here().drop("its key is null");
     untyped_record out = in;
+    if (unversioned_ != nullptr) check_order(in);
     if (rows_) {
       if (state_.sends_old_values) out.old_value = read_replaced_row(*rows_, in.key, *old_, here());
       if (!rows_->apply(out, here())) return;
@@ -88,11 +100,24 @@ class table_updater final : public processor {
   }
 
  private:
+  void check_order(const untyped_record& in) {
+    highest_ms_ = std::max(highest_ms_, in.timestamp_ms);
+    if (highest_ms_ - in.timestamp_ms <= producer_jitter_ms || !unversioned_->get(*key_bytes_.write(in.key), row_))
+      return;
+    if (row_.timestamp_ms > in.timestamp_ms)
+      as_operator_context(here()).note_later_aggregate(row_.timestamp_ms - in.timestamp_ms);
+  }
+
   serde_ptr key_;
   serde_ptr value_;
   table_state state_;
   std::unique_ptr<any_value> old_;
   std::unique_ptr<typed_rows> rows_;
+  /// Null if the table has no store, or a history.
+  key_value_store* unversioned_ = nullptr;
+  value_writer key_bytes_{key_};
+  stored_value row_;
+  std::int64_t highest_ms_ = -1;
 };
 
 using room_maker = std::function<std::unique_ptr<any_value>()>;

@@ -7,11 +7,12 @@
 
 #include "moldau/streams/processor.hpp"
 #include "moldau/streams/stores.hpp"
+#include "streams/state/deletion_times.hpp"
 
 namespace moldau::streams {
 
 /// A global store as tasks see it. A put would change one instance's copy only, until its next restore.
-class read_only_store final : public key_value_store {
+class read_only_store final : public key_value_store, public deletion_times {
  public:
   read_only_store(key_value_store& of, std::string name) : of_(of), name_(std::move(name)) {}
 
@@ -23,6 +24,9 @@ class read_only_store final : public key_value_store {
     refuse_write();
   }
   void restore(const changelog_record& /*from*/) override { refuse_write(); }
+  [[nodiscard]] std::int64_t deletion_ms(bytes_view key) const override {
+    return deletions_ == nullptr ? -1 : deletions_->deletion_ms(key);
+  }
 
  private:
   [[noreturn]] void refuse_write() const {
@@ -31,6 +35,7 @@ class read_only_store final : public key_value_store {
 
   key_value_store& of_;
   std::string name_;
+  const deletion_times* deletions_ = dynamic_cast<const deletion_times*>(&of_);
 };
 
 }  // namespace moldau::streams

@@ -51,27 +51,62 @@ leading_table::leading_table(std::unique_ptr<state_store> table, window_store& r
       day_start_ms_(last_expiry_ms_),
       replaced_before_day_ms_(times_.last_replaced_ms) {}
 
-bool leading_table::get_as_of(bytes_view key, std::int64_t time_ms, stored_value& into) {
-  oldest_lookup_ms_ = std::min(oldest_lookup_ms_, time_ms);
-  const bool has_row = rows_.get(key, into);
-  if ((has_row && into.timestamp_ms <= time_ms) || get_replaced(key, time_ms, into)) return true;
-  if (!has_row || time_ms >= std::max(times_.complete_from_ms, retention_.timed_contents().oldest_ms)) return false;
-  return !was_deleted(key, time_ms);
+void leading_table::limit_later_rows(history of) {
+  history_.emplace(std::move(of));
 }
 
-bool leading_table::get_replaced(bytes_view key, std::int64_t time_ms, stored_value& into) {
-  if (time_ms >= times_.last_replaced_ms) return false;
-  bool is_found = false;
-  const auto take_first = [&](bytes_view, std::int64_t, bytes_view value, std::int64_t written_ms) {
-    is_found = written_ms <= time_ms && !value.empty();
-    if (is_found) {
-      into.bytes.assign(value.begin(), value.end() - 1);
-      into.timestamp_ms = written_ms;
-    }
+bool leading_table::end_snapshot() {
+  if (!history_ || history_->snapshot_until_ms >= 0) return false;
+  history_->snapshot_until_ms = std::max<std::int64_t>(std::min(history_->highest_ms, start_ms_), 0);
+  return true;
+}
+
+void leading_table::note_gap(std::int64_t time_ms) {
+  if (!history_) return;
+  history_->gap_until_ms = std::max(history_->gap_until_ms, time_ms);
+  history_->gap_seen_ms = times_.wall_clock_ms();
+}
+
+bool leading_table::get_as_of(bytes_view key, std::int64_t time_ms, stored_value& into) {
+  end_snapshot();
+  oldest_lookup_ms_ = std::min(oldest_lookup_ms_, time_ms);
+  const bool has_row = rows_.get(key, into);
+  if (has_row && into.timestamp_ms <= time_ms) return true;
+  const std::optional<std::int64_t> replaced_ms = get_replaced(key, time_ms, into);
+  if (replaced_ms && into.timestamp_ms <= time_ms) {
+    if (history_ && into.timestamp_ms < history_->gap_until_ms && *replaced_ms <= history_->gap_seen_ms)
+      history_->report(*replaced_ms - time_ms);
+    return true;
+  }
+  if (history_) {
+    return (has_row || replaced_ms) && takes_later_row(key, time_ms, into.timestamp_ms, replaced_ms.has_value());
+  }
+  if (!has_row || time_ms >= std::max(times_.complete_from_ms, retention_.timed_contents().oldest_ms)) return false;
+  return !was_deleted(key, time_ms) && (!replaced_ms || rows_.get(key, into));
+}
+
+bool leading_table::takes_later_row(bytes_view key, std::int64_t time_ms, std::int64_t row_ms, bool has_changed) {
+  if (row_ms - time_ms <= new_row_tolerance_ms) return true;
+  if (was_deleted(key, time_ms)) return false;
+  const bool is_of_snapshot = row_ms <= history_->snapshot_until_ms;
+  const bool has_expired = !is_of_snapshot && time_ms < retention_.timed_contents().oldest_ms;
+  if ((is_of_snapshot && has_changed) || has_expired || row_ms <= history_->gap_seen_ms)
+    history_->report(row_ms - time_ms);
+  return is_of_snapshot || has_expired;
+}
+
+std::optional<std::int64_t> leading_table::get_replaced(bytes_view key, std::int64_t time_ms, stored_value& into) {
+  std::optional<std::int64_t> out;
+  if (time_ms >= times_.last_replaced_ms) return out;
+  const auto take_first = [&](bytes_view, std::int64_t replaced_ms, bytes_view value, std::int64_t written_ms) {
+    if (value.empty()) return false;
+    into.bytes.assign(value.begin(), value.end() - 1);
+    into.timestamp_ms = written_ms;
+    out = replaced_ms;
     return false;
   };
   replaced_.walk(key, time_ms + 1, times_.last_replaced_ms, take_first);
-  return is_found;
+  return out;
 }
 
 bool leading_table::was_deleted(bytes_view key, std::int64_t time_ms) {
@@ -86,6 +121,7 @@ bool leading_table::was_deleted(bytes_view key, std::int64_t time_ms) {
 
 void leading_table::put(bytes_view key, std::optional<bytes_view> value, std::int64_t timestamp_ms) {
   const bool has_row = rows_.get(key, old_row_);
+  if (history_) history_->highest_ms = std::max(history_->highest_ms, timestamp_ms);
   // In a replay, both stores may already have this update.
   if (has_row || !value) times_.last_replaced_ms = std::max(times_.last_replaced_ms, timestamp_ms);
   if (has_row && old_row_.timestamp_ms < timestamp_ms) {

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <set>
 
+#include "streams/state/replaced_rows.hpp"
 #include "streams/topology/time_flow.hpp"
 
 namespace moldau::streams {
@@ -49,6 +50,11 @@ bool is_joined(const topology_parts& parts, const node_spec* stream, const node_
     return !join.joined_table.empty() && (stream == nullptr || ancestors_of(parts, join).contains(stream)) &&
            (table == nullptr || ancestors_of(parts, parts.at(join.joined_table)).contains(table));
   });
+}
+
+bool limits_later_rows(const topology_parts& parts, const std::string& store) {
+  return parts.watermark_idle_ms && parts.loads_tables_first.value_or(false) &&
+         parts.stores.contains(replaced_rows_name(store)) && !parts.stores_with_all_versions.contains(store);
 }
 
 bool joins_snapshot_of_stream(const topology_parts& parts, const node_spec& join) {

@@ -30,4 +30,8 @@ namespace moldau::streams {
 /// Whether the source has the records of such a table, and can end its snapshot while the streams wait.
 [[nodiscard]] bool reads_snapshot_of_stream(const topology_parts& parts, const node_spec& source);
 
+/// Whether the store is that of a table which is loaded first, and gives later rows only as
+/// `leading_table::limit_later_rows` says. Programs with `load_first` alone get the newest row.
+[[nodiscard]] bool limits_later_rows(const topology_parts& parts, const std::string& store);
+
 }  // namespace moldau::streams

@@ -73,6 +73,12 @@ class order_planner {
       if (parts_.at(name).depends_on_order) plan_step(parts_.at(name));
       if (parts_.at(name).aggregates_in_order) plan_aggregate(parts_.at(name));
     }
+    // Only with an edition, since other programs would get a new store and a delay.
+    if (!parts_.is_exactly_once_by_default) return;
+    for (const std::string& name : parts_.order) {
+      const node_spec& node = parts_.at(name);
+      if (node.kind == node_kind::sink && !parts_.is_internal(node.sink.topic)) plan_output(node);
+    }
   }
 
  private:
@@ -195,6 +201,16 @@ class order_planner {
     if (std::ranges::any_of(upstream, delays_results) && !delays_results(&aggregate) && !is_suppressed) return;
     order_sources(sources_among(ancestors_of(parts_, aggregate)));
     aggregate.order.reports_disorder = true;
+  }
+
+  /// Records that only pass a repartition topic reach the output in the order of their time, for its readers.
+  void plan_output(const node_spec& sink) {
+    const std::set<const node_spec*> before = ancestors_of(parts_, sink);
+    const source_names sources = sources_among(before);
+    const auto has_state = [](const node_spec* each) { return !each->stores.empty(); };
+    if (sources.size() != 1 || !is_internal(*sources.begin()) || std::ranges::any_of(before, has_state)) return;
+    // Behind final results the watermark lags by a window.
+    if (std::ranges::none_of(upstream_of(parts_, sink), delays_results)) order_sources(sources);
   }
 
   /// The node that forwards the updates of this store.

@@ -162,8 +162,10 @@ void topology::add_sink(std::string name, sink_spec what, std::vector<std::strin
   if (what.partition_key_of && !what.topic_of) {
     add_mistake(fmt::format("{} has a fixed topic: use partition_of instead of partition_key_of", name));
   }
+  const bool is_output = !parts_->is_internal(what.topic);
   add_node(*parts_,
            {.name = std::move(name), .kind = node_kind::sink, .parents = std::move(parents), .sink = std::move(what)});
+  if (is_output && parts_->is_exactly_once_by_default) plan_time_order(*this);
 }
 
 void topology::add_store(store_spec what) {

@@ -1,6 +1,8 @@
 """Stream time, late records, and the driver's likeness to an application."""
 
 import decimal
+import os
+import tempfile
 import unittest
 from datetime import timedelta
 
@@ -19,6 +21,27 @@ class Time(unittest.TestCase):
         for value in (None, {"at": 1}, None, {"at": 2}):
             driver.send("in", "k", value)
         self.assertEqual(driver.table("sums"), {ms.Windowed("k", 0, 1000): 3})
+
+    def test_the_programs_own_nulls_are_left_out_without_a_warning(self):
+        events = self.flow.stream("in")
+        sessions = events.group_by_key().windowed(ms.sessions(60 * SECOND)).count("s").to_stream()
+        sessions.map(lambda key, count: (key.key, count), key=ms.TEXT, value=ms.JSON).to("sessions")
+        events.map_values(lambda value: value or None).filter(lambda value: value is not None).to("kept")
+        driver = ms.TopologyDriver(self.flow)
+        # The driver writes its warnings to the process's standard error.
+        with tempfile.TemporaryFile() as log:
+            before = os.dup(2)
+            os.dup2(log.fileno(), 2)
+            try:
+                for value in (0, 1, 2):
+                    driver.send("in", "k", value, 1000 * value)
+            finally:
+                os.dup2(before, 2)
+                os.close(before)
+            log.seek(0)
+            self.assertEqual(log.read(), b"")
+        self.assertEqual([record.value for record in driver.take("sessions")], [1, 2, 3])
+        self.assertEqual([record.value for record in driver.take("kept")], [1, 2])
 
     def test_a_record_is_late_once_one_of_its_windows_has_closed(self):
         self.flow.send_late_records_to("late")

@@ -208,13 +208,14 @@ TEST_P(SnapshotOfStream, IsLoadedFirstAtEveryStartAndKeepsTheOrderOfTime) {
   std::map<text, text> expected;
   for (const text user : {"a", "b"}) {
     const std::int64_t now_ms = cluster_.wall_ms();
-    cluster_.send("visits", {"", user, now_ms - 900});
+    cluster_.send("visits", {"", user, now_ms - 500});
     // Without a repartition, a key's rows must be in its partition.
     const auto partition = [&](int number) {
       return GetParam() == 0 ? partition_of_key(as_bytes(user), 2) : partition_id(number);
     };
     for (int i = 0; i < 100; ++i) cluster_.send("rows", {user, user + "-old", now_ms - 800 + i}, partition(1));
     cluster_.send("rows", {user, user + "-new", now_ms - 600}, partition(0));
+    cluster_.send("rows", {user, user + "-later", now_ms - 400}, partition(1));
     cluster_.flush();
     expected[user] = user + "-new";
     a_.start(views_with_rows_of_stream(GetParam()), cluster_.options());

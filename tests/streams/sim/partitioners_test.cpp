@@ -118,6 +118,25 @@ TEST_F(Partitioners, WithTheEditionAJoinThatMissesRowsStops) {
   EXPECT_TRUE(cluster_.await([&] { return cluster_.read("out").size() == users; }));
 }
 
+TEST_F(Partitioners, WithTheEditionAForeignKeyJoinThatMissesRowsStops) {
+  for (const char* topic : {"users", "orders"}) write(topic, partitioner::consistent_random);
+  builder flow({.edition = 2027});
+  flow.table<text, text>("orders", {.name = "orders"})
+      .join(
+          flow.table<text, text>("users", {.name = "users"}), [](const text& user) { return user; }, concatenate)
+      .to_stream()
+      .to("out");
+  simulated_instance& instance = cluster_.add_instance();
+  instance.start(flow, cluster_.options());
+  ASSERT_TRUE(cluster_.await([&] { return instance.has_ended(); }));
+  EXPECT_THAT(instance.failure(), ::testing::HasSubstr("joins of users with re-keyed records miss rows"));
+
+  application_options options = cluster_.options({{"partitioner", "consistent_random"}});
+  options.application_id = "reset";
+  cluster_.add_instance().start(flow, options);
+  EXPECT_TRUE(cluster_.await([&] { return cluster_.read_table("out").size() == users; }));
+}
+
 }  // namespace partitioners
 }  // namespace
 }  // namespace moldau::streams

@@ -169,7 +169,9 @@ TEST_F(BacklogJoin, AGlobalTableReportsThatItsRowWasLater) {
   flow_.stream<text, text>("orders").join(makers, [](const text&) { return text("k"); }, std::plus<text>()).to("out");
   flow_.stream<text, text>("products").for_each([](const text&) {});
   EXPECT_THAT(run(), ::testing::SizeIs(4));
-  EXPECT_TRUE(instance_.has_warned("joined 2 records with a row that is up to 7200000 ms later than the record"));
+  EXPECT_TRUE(
+      instance_.has_warned("joined 2 records with a table that may lack the row of that time: the key has a "
+                           "change that is up to 7200000 ms later"));
 }
 
 TEST_F(BacklogJoin, AQueryForExpiredWindowsIsReported) {

@@ -119,7 +119,7 @@ rows regroup(const rows& table) {
 /// Every record finds these rows, whatever its time.
 events rows_of_snapshot(table_kind kind, const events& snapshot) {
   rows table = last_rows(snapshot);
-  if (kind != table_kind::loaded_stream) table = join_by_foreign_key(table, table, /*is_left_join=*/false);
+  table = join_by_foreign_key(table, table, /*is_left_join=*/false);
   if (kind == table_kind::loaded_regrouped) table = regroup(table);
   events out;
   for (const auto& [key, value] : table) out.push_back({0, key, value});
@@ -134,6 +134,7 @@ bool is_copy_of_load(table_kind kind) {
 events updates_of(table_kind kind, events last_input, const table_inputs& tables) {
   if (kind == table_kind::direct) return tables.direct;
   if (is_copy_of_load(kind)) return tables.loaded_first;
+  if (kind == table_kind::loaded_stream) return tables.snapshot;
   if (kind >= table_kind::loaded_foreign_key) return rows_of_snapshot(kind, tables.snapshot);
   if (kind == table_kind::global) return tables.global;
   std::map<std::string, std::int64_t> sums;
@@ -144,7 +145,22 @@ events updates_of(table_kind kind, events last_input, const table_inputs& tables
   return last_input;
 }
 
-const std::int64_t* find_row(const event& record, const events& updates, table_kind kind) {
+/// A key without a row gives its next one if that is written with the record, or is its first and in the snapshot.
+const std::int64_t* find_next_row(const event& record, const events& updates, std::int64_t first_start_ms) {
+  bool has_had_row = false;
+  for (const event& each : updates) {
+    if (each.key != record.key || each.value == deletion) continue;
+    if (each.time_ms > record.time_ms) {
+      const bool is_of_snapshot = !has_had_row && each.time_ms <= first_start_ms;
+      return is_of_snapshot || each.time_ms - record.time_ms <= 200 ? &each.value : nullptr;
+    }
+    has_had_row = true;
+  }
+  return nullptr;
+}
+
+const std::int64_t* find_row(const event& record, const events& updates, table_kind kind,
+                             std::optional<std::int64_t> first_start_ms = {}) {
   const std::int64_t* row = nullptr;
   const std::int64_t* newest = nullptr;
   for (const event& each : updates) {
@@ -152,12 +168,14 @@ const std::int64_t* find_row(const event& record, const events& updates, table_k
     newest = &each.value;
     if (each.time_ms <= record.time_ms) row = newest;
   }
-  if (row == nullptr && is_copy_of_load(kind)) row = newest;
-  return row != nullptr && *row == deletion ? nullptr : row;
+  if (row != nullptr && *row != deletion) return row;
+  if (!is_copy_of_load(kind) && kind != table_kind::loaded_stream) return nullptr;
+  if (first_start_ms) return find_next_row(record, updates, *first_start_ms);
+  return row == nullptr && newest != nullptr && *newest != deletion ? newest : nullptr;
 }
 
 event look_up(const event& record, const events& updates, table_kind kind, const table_inputs& tables) {
-  const std::int64_t* row = find_row(record, updates, kind);
+  const std::int64_t* row = find_row(record, updates, kind, tables.first_start_ms);
   std::int64_t both = 0;
   if (kind == table_kind::joined && row != nullptr) {
     const std::int64_t* const direct = find_row(record, tables.direct, table_kind::direct);

@@ -3,6 +3,7 @@
 #include <compare>
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -28,6 +29,9 @@ struct table_inputs {
   events global;
   /// It is complete before the application starts, and later than the backlog.
   events snapshot;
+  /// With watermarks and `load_tables_first`: the time of the first start. Without a value, a record that is older than
+  /// its key's first row gets the newest row.
+  std::optional<std::int64_t> first_start_ms;
 };
 
 /// This value deletes a row.

@@ -59,7 +59,9 @@ class timed_run {
     write_first_rows(event_time_ms() - backlog_ms - 1);
     for (number age_ms = backlog_ms; age_ms > 0; age_ms -= 1'000) write_round(event_time_ms() - age_ms, false);
     // The row of this key is later than the backlog, as in a snapshot.
+    write_loaded({event_time_ms() - 1, snapshot_key, 5});
     write_loaded({event_time_ms(), snapshot_key, 7});
+    if (limits_later_rows()) tables_.first_start_ms = event_time_ms();
     write_snapshot();
     cluster_.flush();
     start(first_);
@@ -75,7 +77,8 @@ class timed_run {
       ASSERT_FALSE(each->has_ended()) << each->failure();
       for (const char* words : {"dropped", "lack", "reopen", "out of order"})
         EXPECT_FALSE(each->has_warned(words)) << words;
-      if (traffic_ == traffic::live || std::ranges::none_of(steps_, joins_newest_rows))
+      // Keys of the snapshot have changed, so their rows at the backlog's time are unknown.
+      if (traffic_ == traffic::live || (!limits_later_rows() && std::ranges::none_of(steps_, joins_newest_rows)))
         EXPECT_FALSE(each->has_warned("later than"));
       // The end of the traffic must not bring any result.
       each->kill();
@@ -86,12 +89,15 @@ class timed_run {
  private:
   static constexpr std::int32_t partitions = 2;
   static constexpr const char* snapshot_key = "k1";
+  /// If `limits_later_rows`, the loaded tables get this key only after the first start.
+  static constexpr const char* new_key = "k2";
 
   struct unsent_record {
     text topic;
     text_record record;
   };
 
+  [[nodiscard]] bool limits_later_rows() const { return program_.loads_all_tables && program_.has_watermarks; }
   number below(number end) { return static_cast<number>(random_() % static_cast<std::uint64_t>(end)); }
   [[nodiscard]] number event_time_ms() const {
     return cluster_.wall_ms() - (times_ == event_times::years_ago ? milliseconds(std::chrono::years(3)).count() : 0);
@@ -126,6 +132,7 @@ class timed_run {
   }
   /// The tables that count as complete at the start have no lagging partition.
   void write_loaded(const model::event& row) {
+    if (row.key == new_key && limits_later_rows() && !has_first_start_ended_) return;
     for (const char* topic : {"loaded", "rows"}) cluster_.send(topic, encode(row));
     tables_.loaded_first.push_back(row);
   }
@@ -182,6 +189,7 @@ class timed_run {
     for (; seconds > 0; --seconds) {
       const number time_ms = event_time_ms();
       cluster_.live(1s);
+      has_first_start_ended_ |= rounds_ >= 5 && !second_.is_up();
       write_round(time_ms, is_checked_part_over);
       if (++rounds_ % 2 == 0 || seconds == 1) send_lagging_records();
     }
@@ -269,6 +277,7 @@ class timed_run {
   model::table_inputs tables_;
   std::vector<unsent_record> unsent_;
   number rounds_ = 0;
+  bool has_first_start_ended_ = false;
   simulated_instance& first_ = cluster_.add_instance();
   simulated_instance& second_ = cluster_.add_instance();
 };

@@ -464,7 +464,7 @@ TEST_P(Watermarks, LateRecordsAreReportedAgainWithTheirCountAndARemedy) {
   EXPECT_THAT(cluster_.read("late"), SizeIs(22));
 }
 
-TEST_P(Watermarks, AnAggregateReportsAKeyWhoseRecordsAreFarOutOfOrder) {
+TEST_P(Watermarks, AnAggregateReportsAKeyWhoseRecordsAreOutOfOrder) {
   flow_.use_watermarks(3s);
   const auto orders = flow_.stream<text, text>("in").group_by_key();
   orders.reduce([](const text&, const text& last) { return last; }, {.step = "last"}).to_stream().to("out");
@@ -474,8 +474,8 @@ TEST_P(Watermarks, AnAggregateReportsAKeyWhoseRecordsAreFarOutOfOrder) {
   cluster_.flush();
   start();
   cluster_.live(10s);
-  EXPECT_TRUE(instance_.has_warned("last aggregated 1 record after a later one of the same key, by up to 60000 ms"));
-  EXPECT_FALSE(instance_.has_warned("count aggregated"));
+  EXPECT_TRUE(instance_.has_warned("last processed 2 records after a later one of the same key, by up to 60000 ms"));
+  EXPECT_FALSE(instance_.has_warned("count processed"));
 }
 
 TEST_P(Watermarks, AWriterWithASlowClockIsReported) {

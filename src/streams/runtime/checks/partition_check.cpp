@@ -10,6 +10,7 @@
 
 #include "streams/runtime/checks/key_check.hpp"
 #include "streams/topology/edition.hpp"
+#include "streams/topology/time_flow.hpp"
 
 namespace moldau::streams {
 namespace {
@@ -41,6 +42,17 @@ std::set<std::string> inputs_joined_with(const topology_parts& parts, const std:
     if (topics.erase(topic) > 0) out.merge(topics);
   }
   return out;
+}
+
+/// Whether the application's partitioner sends the subscriptions of a foreign-key join to this topic's rows.
+bool is_looked_up_by_foreign_key(const topology_parts& parts, const node_spec& source) {
+  return std::ranges::any_of(parts.nodes, [&](const auto& each) {
+    const sink_spec& sink = each.second.sink;
+    const auto topic = parts.internal_topics.find(sink.topic);
+    if (topic == parts.internal_topics.end() || topic->second.partitioned_like.empty() || sink.partition_of)
+      return false;
+    return ancestors_of(parts, parts.at(topic->second.partitioned_like)).contains(&source);
+  });
 }
 
 std::uint32_t store_placement_key(const std::string& store) {
@@ -135,7 +147,8 @@ partition_check::partition_check(thread_services& with, task& of, const task::in
   meets_repartitioned_ = reads_repartition_topic(plan.parts(), plan.groups[input->subtopology]);
   joined_ = inputs_joined_with(plan.parts(), input->topic);
   joins_repartitioned_ =
-      std::erase_if(joined_, [&](const std::string& each) { return plan.parts().is_internal(each); }) > 0;
+      std::erase_if(joined_, [&](const std::string& each) { return plan.parts().is_internal(each); }) > 0 ||
+      is_looked_up_by_foreign_key(plan.parts(), task::source_of(from));
   if (const auto found = committed.find(misplaced_keys_key(from.topic)); found != committed.end()) {
     report(with.held->placements().add(from.topic, {found->second}, std::nullopt, partitions_));
   }

@@ -40,6 +40,17 @@ std::uint32_t partition_time_key() {
   return operator_key(" partition time");
 }
 
+/// A step without a name of its own is known by that of its store.
+std::string_view name_in_reports(const topology_parts& parts, std::string_view name) {
+  const auto is_generated = [](std::string_view each) {
+    return each.starts_with("KSTREAM-") || each.starts_with("KTABLE-") || each.contains("STATE-STORE-");
+  };
+  const auto node = parts.nodes.find(name);
+  if (node == parts.nodes.end() || !is_generated(name) || !node->second.joined_table.empty()) return name;
+  const std::vector<std::string>& stores = node->second.stores;
+  return stores.empty() || is_generated(stores.front()) ? name : std::string_view(stores.front());
+}
+
 std::string_view policy_name(failed_step at) {
   if (at == failed_step::read) return "on_read_error";
   return at == failed_step::process ? "on_processing_error" : "on_write_error";
@@ -634,12 +645,17 @@ bool live_task::may_skip(failed_step at) const {
 void live_task::count_dropped(std::string_view node, std::string_view why) {
   ++with_.counts.records.dropped;
   if (node == late_node_ || std::exchange(has_dropped_, true)) return;
-  with_.warn("{} dropped a record: {}; further ones of task {} are only counted", node, why, to_string(id()));
+  with_.warn("{} dropped a record: {}; further ones of task {} are only counted",
+             name_in_reports(with_.plan.parts(), node), why, to_string(id()));
+}
+
+void live_task::count_late(std::string_view node, late_kind kind, std::int64_t lateness_ms) {
+  with_.late.count(name_in_reports(with_.plan.parts(), node), kind, lateness_ms);
 }
 
 void live_task::count_dropped_late(std::string_view node, std::string_view /*why*/) {
   ++with_.counts.records.dropped;
-  with_.late.count(node, late_kind::dropped, 0);
+  with_.late.count(name_in_reports(with_.plan.parts(), node), late_kind::dropped, 0);
   late_node_ = node;
 }
 

@@ -149,9 +149,7 @@ class live_task final : task_surroundings {
   [[nodiscard]] std::string dead_letter_topic() const override { return with_.options.dead_letter_topic; }
   void count_dropped(std::string_view node, std::string_view why) override;
   void count_dropped_late(std::string_view node, std::string_view why) override;
-  void count_late(std::string_view node, late_kind kind, std::int64_t lateness_ms) override {
-    with_.late.count(node, kind, lateness_ms);
-  }
+  void count_late(std::string_view node, late_kind kind, std::int64_t lateness_ms) override;
   [[nodiscard]] join_counts* counts_of_join(const std::string& node) override { return &with_.counts.joins[node]; }
   [[nodiscard]] std::int64_t wall_clock_ms() const override { return with_.home.wall_ms(); }
   [[nodiscard]] std::int64_t time_max_ms() const override;

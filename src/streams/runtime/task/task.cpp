@@ -9,10 +9,12 @@
 #include "streams/runtime/task/task_node.hpp"
 #include "streams/runtime/time/ordered_node.hpp"
 #include "streams/runtime/topics/offset_metadata.hpp"
+#include "streams/state/deletion_times.hpp"
 #include "streams/state/replaced_rows.hpp"
 #include "streams/state/saturated.hpp"
 #include "streams/state/timed_store.hpp"
 #include "streams/topology/edition.hpp"
+#include "streams/topology/table_loads.hpp"
 #include "streams/topology/time_flow.hpp"
 
 namespace moldau::streams {
@@ -31,6 +33,24 @@ std::uint32_t due_results_key() {
 std::int64_t due_from_ms_in(const operator_times& committed) {
   const auto found = committed.find(due_results_key());
   return found == committed.end() ? INT64_MAX : found->second.time_ms;
+}
+
+/// Whether joins report the later rows of this store, which has no earlier ones.
+bool is_joined_without_versions(const topology_parts& parts, const store_spec& store) {
+  if (store.kind != store_kind::key_value || store.history_ms || parts.stores.contains(replaced_rows_name(store.name)))
+    return false;
+  return std::ranges::count(parts.globals, store.name, &global_store_spec::store) > 0 ||
+         std::ranges::any_of(parts.nodes, [&](const auto& each) {
+           return each.second.order.reports_later_rows && std::ranges::count(each.second.stores, store.name) > 0;
+         });
+}
+
+std::unique_ptr<state_store> make_store(const topology_parts& parts, const store_spec& what, const store_parts& from) {
+  std::unique_ptr<state_store> store = what.make(from);
+  const bool is_plain =
+      dynamic_cast<key_value_store*>(store.get()) != nullptr && what.format == make_key_value_store(what.name).format;
+  if (!is_plain || !is_joined_without_versions(parts, what)) return store;
+  return std::make_unique<table_with_deletions>(std::move(store));
 }
 
 }  // namespace
@@ -53,7 +73,7 @@ task::task(task_id id, const topology_parts& parts, const subtopology& nodes, ta
       store_parts storage = around_.parts_of(id_, what);
       storage.watermark_ms = watermarks_.limit_of_store(store);
       storage.due_from_ms = &bursts_.due_from_ms();
-      stores_.emplace(store, what.make(storage));
+      stores_.emplace(store, make_store(parts, what, storage));
     }
     std::unique_ptr<task_node> made;
     if (spec.kind == node_kind::source) {
@@ -119,12 +139,21 @@ void task::keep_replaced_rows(const std::string& name, std::unique_ptr<state_sto
     if (committed_ms < 0) committed_ms = std::max<std::int64_t>(stream_time_ms_, 0);
     complete_from_ms = committed_ms;
   }
-  store = std::make_unique<leading_table>(
+  auto table = std::make_unique<leading_table>(
       std::move(store), *windows,
       leading_table::times{.last_replaced_ms = time_named(replaced).time_ms,
                            .complete_from_ms = complete_from_ms,
                            .watermark_ms = watermarks_.limit_of_store(name),
                            .wall_clock_ms = [this] { return around_.wall_clock_ms(); }});
+  if (limits_later_rows(parts_, name)) {
+    table->limit_later_rows(
+        {.snapshot_until_ms = time_named(replaced + " snapshot").time_ms,
+         .gap_until_ms = time_named(replaced + " gap").time_ms,
+         .gap_seen_ms = time_named(replaced + " gap seen").time_ms,
+         .highest_ms = stream_time_ms_,
+         .report = [this, name](std::int64_t lead_ms) { around_.count_late(name, late_kind::later_row, lead_ms); }});
+  }
+  store = std::move(table);
 }
 
 void task::end_step() {

@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "base/topic_name.hpp"
+#include "streams/operators/producer_jitter.hpp"
 #include "streams/runtime/task/change_format.hpp"
 #include "streams/runtime/task/failures.hpp"
 #include "streams/runtime/topics/offset_metadata.hpp"
@@ -22,6 +23,16 @@ result<void> read_guarded(any_value& into, std::optional<bytes_view> from) {
   } catch (...) {
     return fail(errc::malformed, current_exception_text());
   }
+}
+
+/// Whether a record that is older than its key's row may leave this node with an outdated value.
+bool reports_older_records(const topology_parts& parts, const node_spec& node, bool is_linear) {
+  if (!node.table_topic.empty()) return true;
+  // With several inputs, `to_table` reports every record that is out of order.
+  if (node.depends_on_order) return node.order.reports_disorder && is_linear;
+  if (!node.order.reports_disorder) return false;
+  // Only the intermediate results of a built-in aggregate depend on order.
+  return parts.contents.at(node.stores.front()).aggregate == built_in_aggregate::unknown;
 }
 
 }  // namespace
@@ -145,10 +156,9 @@ void task_node::note_later_row(std::int64_t lead_ms) {
 }
 
 void task_node::note_later_aggregate(std::int64_t lead_ms) {
-  // Several producers of one key are always a little out of order.
-  if (!spec_.order.reports_disorder || lead_ms <= task_.parts_.watermark_idle_ms.value()) return;
-  // Only the intermediate results of a built-in aggregate depend on order.
-  if (task_.parts_.contents.at(spec_.stores.front()).aggregate != built_in_aggregate::unknown) return;
+  if (!task_.parts_.watermark_idle_ms || lead_ms <= producer_jitter_ms ||
+      !reports_older_records(task_.parts_, spec_, watermark_.is_linear))
+    return;
   task_.around_.count_late(spec_.name, late_kind::later_aggregate, lead_ms);
 }
 

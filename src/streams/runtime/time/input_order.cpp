@@ -1,10 +1,13 @@
 #include "streams/runtime/time/input_order.hpp"
 
 #include <algorithm>
+#include <set>
 #include <tuple>
 
 #include "streams/runtime/topics/offset_metadata.hpp"
+#include "streams/state/replaced_rows.hpp"
 #include "streams/topology/table_loads.hpp"
+#include "streams/topology/time_flow.hpp"
 
 namespace moldau::streams {
 namespace {
@@ -39,6 +42,34 @@ bool waits_for_load(const application_plan& plan, const task_queue& input, const
          (!plan.table_loads.contains(input.partition().topic) || place_of(other) < place_of(input));
 }
 
+/// Whether the stream joins a table of the other source that gives rows within `new_row_tolerance_ms`.
+bool joins_new_rows(const topology_parts& parts, const node_spec& stream, const node_spec& table) {
+  return std::ranges::any_of(parts.nodes, [&](const auto& each) {
+    const node_spec& join = each.second;
+    return !join.joined_table.empty() &&
+           std::ranges::any_of(join.stores, [&](const auto& store) { return limits_later_rows(parts, store); }) &&
+           ancestors_of(parts, join).contains(&stream) &&
+           ancestors_of(parts, parts.at(join.joined_table)).contains(&table);
+  });
+}
+
+bool follows_time_of(const ordered_input& input, const ordered_input& other, std::set<const ordered_input*>& seen) {
+  return seen.insert(&input).second && std::ranges::any_of(input.waits, [&](const input_wait& each) {
+           return each.follows_time && (each.awaited == &other || follows_time_of(*each.awaited, other, seen));
+         });
+}
+
+/// Whether records were removed between `expected` and the queue's head. Transactions leave small gaps too, for their
+/// markers. Their topics end with a marker, and never begin with one.
+bool has_lost_records(const task_queue& queue, offset expected) {
+  constexpr std::int64_t markers_max = 16;
+  const offset found = queue.head()->offset;
+  if (found <= expected || found >= queue.initial_end()) return false;
+  const client::record_batch& batch = *queue.head_batch();
+  const bool ends_with_record = batch.records().back().offset.value() + 1 == batch.next_offset().value();
+  return expected.value() == 0 || ends_with_record || found.value() - expected.value() > markers_max;
+}
+
 }  // namespace
 
 void ordered_input::forget_loads() {
@@ -58,6 +89,7 @@ void input_order::add_input(task_queue& queue, operator_times& committed) {
   const auto time = committed.extract(taken_time_key());
   const auto number = committed.extract(taken_offset_key());
   if (time && number) added.committed_place = {.time_ms = time.mapped().time_ms, .number = number.mapped().time_ms};
+  if (with_.plan.parts().table_topics.contains(queue.partition().topic)) added.next_offset = queue.start().offset;
   const node_order& plan = task::source_of(queue.from()).order;
   if (!plan.waiting_store.empty())
     added.sorted = &dynamic_cast<waiting_records&>(*task_.find_store(plan.waiting_store));
@@ -88,7 +120,14 @@ void input_order::add_wait(ordered_input& input, ordered_input& other) const {
 }
 
 void input_order::start() {
-  for (const ordered_input& input : inputs_) {
+  for (ordered_input& input : inputs_) {
+    for (input_wait& wait : input.waits) {
+      // A table that waits for the stream can't get ahead of it.
+      std::set<const ordered_input*> seen;
+      wait.looks_ahead = wait.is_table && !follows_time_of(*wait.awaited, input, seen) &&
+                         joins_new_rows(with_.plan.parts(), task::source_of(input.queue->from()),
+                                        task::source_of(wait.awaited->queue->from()));
+    }
     if (input.sorted == nullptr) continue;
     input.sorted->start(input.committed_place);
     input.queue->from().waiting_from_ms = input.sorted->first_ms();
@@ -107,6 +146,36 @@ void input_order::note_ended_snapshots() {
     }
     progress.has_snapshot_ended = *input.snapshot_end_ms < input.queue->from().waiting_from_ms;
   }
+  end_table_snapshots();
+}
+
+std::vector<leading_table*> input_order::find_tables() const {
+  std::vector<leading_table*> out;
+  for (const store_spec* store : with_.plan.stores_of(task_.id())) {
+    if (auto* const table = dynamic_cast<leading_table*>(task_.find_store(store->name))) out.push_back(table);
+  }
+  return out;
+}
+
+void input_order::end_table_snapshots() {
+  const auto is_loading = [](const ordered_input& input) {
+    if (input.holds_joins_during_snapshot) return !input.queue->progress->has_snapshot_ended;
+    return !input.load_waits.empty() && (input.load || input.queue->buffered() > 0);
+  };
+  if (has_loaded_tables_ || std::ranges::any_of(inputs_, is_loading)) return;
+  has_loaded_tables_ = true;
+  for (leading_table* table : find_tables()) {
+    if (!table->end_snapshot()) continue;
+    // Even a task without records has to remember that it has run.
+    for (const ordered_input& input : inputs_) input.queue->touch();
+    task_.request_commit();
+  }
+}
+
+void input_order::check_for_gap(ordered_input& input) {
+  const task_queue& queue = *input.queue;
+  if (!has_lost_records(queue, std::exchange(*input.next_offset, offset(queue.head()->offset.value() + 1)))) return;
+  for (leading_table* table : find_tables()) table->note_gap(queue.head_time_ms(task_));
 }
 
 std::int64_t input_order::next_time_ms(const ordered_input& input) const {
@@ -128,12 +197,20 @@ std::int64_t input_order::watermark_of(const input_wait& wait, offset record) co
   if (loads_topic || loads_stream) return minus_infinity_ms;
   if (!wait.follows_time) return watermark::unlimited_ms;
   // A table's change goes before a record with the same time.
-  return next_time_ms(other) - (wait.is_table ? 1 : 0);
+  return next_time_ms(other) - (wait.is_table ? 1 : 0) - (wait.looks_ahead ? new_row_tolerance_ms : 0);
+}
+
+bool input_order::may_get_new_row(const input_wait& wait, std::int64_t time_ms) const {
+  constexpr std::int64_t wait_ms = 2 * new_row_tolerance_ms;
+  if (!wait.looks_ahead || next_time_ms(*wait.awaited) != watermark::unlimited_ms) return false;
+  const std::int64_t now_ms = with_.home.wall_ms();
+  return time_ms > now_ms - wait_ms && time_ms < now_ms + wait_ms;
 }
 
 bool input_order::may_go(const ordered_input& input, std::int64_t time_ms, offset record) const {
-  return std::ranges::all_of(input.waits,
-                             [&](const input_wait& each) { return watermark_of(each, record) >= time_ms; });
+  return std::ranges::all_of(input.waits, [&](const input_wait& each) {
+    return watermark_of(each, record) >= time_ms && !may_get_new_row(each, time_ms);
+  });
 }
 
 bool input_order::must_wait(task_queue& queue) {
@@ -159,6 +236,7 @@ bool input_order::must_wait(task_queue& queue) {
 bool input_order::set_aside(task_queue& queue) {
   waiting_records* const sorted = queue.order->sorted;
   if (sorted == nullptr) {
+    if (queue.order->next_offset) check_for_gap(*queue.order);
     queue.progress->waiting_since_ms.reset();
     return false;
   }

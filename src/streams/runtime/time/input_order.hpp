@@ -14,6 +14,7 @@
 
 namespace moldau::streams {
 
+class leading_table;
 struct ordered_input;
 
 /// One partition's wait for the watermark of another.
@@ -23,6 +24,8 @@ struct input_wait {
   /// Whether `node_order::awaited_sources` has it, and as a table's. Otherwise only a load limits the watermark.
   bool follows_time = false;
   bool is_table = false;
+  /// The record also waits for the rows within `new_row_tolerance_ms` of its time.
+  bool looks_ahead = false;
   /// With `load_first`: the table has fetched all changes that were written before the records below this offset.
   std::optional<offset> loaded_until = {};
   /// Becomes `loaded_until` when the table's current load ends.
@@ -53,6 +56,8 @@ struct ordered_input {
   bool holds_joins_during_snapshot = false;
   /// The highest time of the snapshot, once all its records have been read.
   std::optional<std::int64_t> snapshot_end_ms = {};
+  /// Of a table's topic: the offset behind the last record that was processed.
+  std::optional<offset> next_offset = {};
   /// Null if the records wait in their partition.
   waiting_records* sorted = nullptr;
   waiting_records::place committed_place = {};
@@ -80,7 +85,7 @@ class input_order {
   /// The stores must be restored.
   void start();
 
-  /// With watermarks, between two records: sets `input_progress::has_snapshot_ended`.
+  /// With watermarks, between two records: sets `input_progress::has_snapshot_ended`, and tells the tables.
   void note_ended_snapshots();
 
   /// Whether the queue's next record must stay where it is.
@@ -97,6 +102,12 @@ class input_order {
 
  private:
   void add_wait(ordered_input& input, ordered_input& other) const;
+  /// The task must have started.
+  [[nodiscard]] std::vector<leading_table*> find_tables() const;
+  void end_table_snapshots();
+  void check_for_gap(ordered_input& input);
+  /// Whether the table is idle, and a row that was written with a record of this time may still be on its way.
+  [[nodiscard]] bool may_get_new_row(const input_wait& wait, std::int64_t time_ms) const;
   /// The input has no earlier record to come, neither from the brokers nor from its store.
   [[nodiscard]] std::int64_t next_time_ms(const ordered_input& input) const;
   /// Records up to this time may go. `record` is the offset of the one that waits; `no_offset` if it is in a store.
@@ -107,6 +118,7 @@ class input_order {
   task& task_;
   watermarks* watermarks_;
   std::deque<ordered_input> inputs_;
+  bool has_loaded_tables_ = false;
 };
 
 }  // namespace moldau::streams

@@ -11,8 +11,8 @@ namespace {
 constexpr std::chrono::minutes late_warning_interval{1};
 
 constexpr std::string_view mixed_input_remedy =
-    "If another application writes the input, its tasks mix their times in a backlog: make both one program, with "
-    "repartition() in place of the topic";
+    "If another Streams application writes the input, its tasks mix their times in a backlog: give it edition 2027, "
+    "and call repartition() directly before its to(), with as many partitions as that topic has";
 
 std::string describe_late_records(late_kind kind, const std::string& number, std::int64_t lateness_ms,
                                   bool has_watermarks) {
@@ -31,15 +31,16 @@ std::string describe_late_records(late_kind kind, const std::string& number, std
           number, lateness_ms, mixed_input_remedy);
     case late_kind::later_aggregate:
       return fmt::format(
-          "aggregated {} after a later one of the same key, by up to {} ms. That is harmless for a sum, but a last "
-          "value may be outdated: to_table with a history keeps the newest row in any order. {}",
+          "processed {} after a later one of the same key, by up to {} ms. That is harmless for a sum, but a last "
+          "value may be outdated: a table with a history keeps the newest row in any order. {}",
           number, lateness_ms, mixed_input_remedy);
     case late_kind::later_row:
       return fmt::format(
-          "joined {} with a row that is up to {} ms later than the record, because it has no earlier version of that "
-          "row. To get the row of the record's time, use watermarks and join a table that is neither global nor "
-          "computed from other tables",
-          number, lateness_ms);
+          "joined {} with a table that may lack the row of that time: the key has a change that is up to {} ms later "
+          "than the record. That is harmless if the table was only filled after the records were written. {}Otherwise "
+          "join a table that is neither global nor computed from other tables, and give its topic a "
+          "min.compaction.lag.ms that is longer than the stream's backlog",
+          number, lateness_ms, has_watermarks ? "" : "Call use_watermarks() to get the rows of the records' times. ");
   }
   return {};
 }

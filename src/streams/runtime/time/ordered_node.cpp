@@ -1,6 +1,8 @@
 #include "streams/runtime/time/ordered_node.hpp"
 
 #include <algorithm>
+#include <functional>
+#include <string_view>
 #include <utility>
 
 #include "streams/state/saturated.hpp"
@@ -10,6 +12,8 @@ namespace {
 
 /// After so many calls without a record, missed calls become one. A wrong timestamp may be years ahead.
 constexpr std::int64_t timer_firings_max = 1'000;
+
+constexpr std::size_t checked_key_times = 4'096;
 
 std::int64_t next_multiple_ms(std::int64_t time_ms, std::int64_t interval_ms) {
   return time_ms < 0 ? INT64_MAX : add_saturated(time_ms - (time_ms % interval_ms), interval_ms);
@@ -31,6 +35,9 @@ void task::ordered_node::start() {
                                .value = spec_.input_value->make_value()});
     if (!records.is_empty()) waiting_->hold = records.first_ms();
   }
+  const auto keeps_rows = [&](const std::string& store) { return !task_.parts_.batch_stores.contains(store); };
+  if (spec_.is_user_processor && watermark_.is_linear && std::ranges::any_of(spec_.stores, keeps_rows))
+    key_times_.resize(checked_key_times);
   on_watermark([this](std::int64_t seen_ms) {
     if (waiting_ && !release_due_records()) return true;
     return advance_time(std::min(seen_ms, watermark_ms()));
@@ -49,11 +56,20 @@ void task::ordered_node::process_in_order(const untyped_record& in) {
   if (lateness_ms > 0 && spec_.order.reports_disorder && !watermark_.is_linear) {
     task_.around_.count_late(spec_.name, late_kind::out_of_order, lateness_ms);
   }
+  if (!key_times_.empty()) check_order_of_key(in.timestamp_ms);
   while (advance_time(spec_.order.is_in_order ? in.timestamp_ms : std::min(in.timestamp_ms, watermark_ms()))) {
   }
   highest_record_ms_ = std::max(highest_record_ms_, in.timestamp_ms);
   firings_since_record_ = 0;
   if (!task_.failure_) processor_node::receive(in);
+}
+
+void task::ordered_node::check_order_of_key(std::int64_t time_ms) {
+  if (task_.record_ == nullptr || !task_.record_->key) return;
+  const std::size_t hash = std::hash<std::string_view>()(as_text(*task_.record_->key));
+  key_time& known = key_times_[hash % key_times_.size()];
+  if (known.hash == hash && known.time_ms > time_ms) return note_later_aggregate(known.time_ms - time_ms);
+  known = {.hash = hash, .time_ms = time_ms};
 }
 
 bool task::ordered_node::set_aside(const untyped_record& in) {

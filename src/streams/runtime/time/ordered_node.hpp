@@ -44,6 +44,8 @@ class task::ordered_node final : public processor_node {
   };
 
   void process_in_order(const untyped_record& in);
+  /// For a processor with stores on one partition: reports a record that is older than an earlier one of its key.
+  void check_order_of_key(std::int64_t time_ms);
   /// Returns false if the record has to be processed at once.
   [[nodiscard]] bool set_aside(const untyped_record& in);
   /// Returns false at a pause.
@@ -55,6 +57,13 @@ class task::ordered_node final : public processor_node {
   void note_next_timer();
   void note_forwarded(std::int64_t time_ms);
 
+  struct key_time {
+    std::size_t hash = 0;
+    std::int64_t time_ms = -1;
+  };
+
+  /// The highest times of recent keys, by their hashes. Empty if they aren't checked.
+  std::vector<key_time> key_times_;
   std::optional<own_store> waiting_;
   std::vector<std::shared_ptr<timer>> timers_;
   /// All timers up to here have fired. It is committed once the node has a timer.

@@ -1,0 +1,187 @@
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <algorithm>
+#include <chrono>
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "moldau/streams/record_processor.hpp"
+#include "tests/streams/sim/streams_world.hpp"
+
+/// With edition 2027, a record gets the row of its time and a key keeps its last value, or the application reports it.
+namespace moldau::streams {
+namespace {
+namespace row_history {
+
+using namespace std::chrono_literals;
+using ::testing::ElementsAre;
+using text = std::string;
+
+constexpr const char* uncertain_row = "may lack the row of that time";
+constexpr const char* older_record = "after a later one of the same key";
+
+text describe_match(const text& order, const text* row) {
+  return order + ":" + (row != nullptr ? *row : "none");
+}
+
+class RowHistory : public ::testing::Test {
+ protected:
+  void SetUp() override {
+    for (const char* topic : {"orders", "rows", "out"}) cluster_.create(topic, 1);
+  }
+  void join(const table<text, text>& rows) {
+    flow_.stream<text, text>("orders").left_join(rows, describe_match).to("out");
+  }
+  void join_topic(const text& topic = "rows") { join(flow_.table<text, text>(topic, {.name = "prices"})); }
+  void run() {
+    app_.start(flow_, cluster_.options());
+    cluster_.live(30s);
+  }
+  std::vector<text> results() {
+    std::vector<text> out;
+    for (const text_record& each : cluster_.read("out")) out.push_back(each.value.value_or("null"));
+    return out;
+  }
+  /// One row follows its order after 50 ms, and another after 3 s.
+  void write_orders_and_rows() {
+    cluster_.write("orders", {{"a", "1"}, {"b", "2"}});
+    cluster_.live(50ms);
+    cluster_.write("rows", {{"a", "together"}});
+    cluster_.live(3s);
+    cluster_.write("rows", {{"b", "later"}});
+  }
+
+  moldau::testing::sim::simulator world_{1};
+  streams_world cluster_{world_, 1};
+  simulated_instance& app_ = cluster_.add_instance();
+  std::int64_t past_ms_ = cluster_.wall_ms() - 600'000;
+  builder flow_{{.edition = 2027}};
+};
+
+class NewRows : public RowHistory, public ::testing::WithParamInterface<int> {
+ protected:
+  void SetUp() override {
+    RowHistory::SetUp();
+    const auto rows = [&] { return flow_.stream<text, text>("rows"); };
+    if (GetParam() == 0) return join_topic();
+    join((GetParam() == 1 ? rows() : rows().repartition()).to_table({.name = "prices"}));
+  }
+};
+
+TEST_P(NewRows, JoinLiveRecordsOnlyIfTheyWereWrittenTogether) {
+  run();
+  write_orders_and_rows();
+  cluster_.live(30s);
+  EXPECT_THAT(results(), ElementsAre("1:together", "2:none"));
+}
+
+TEST_P(NewRows, JoinABacklogAlikeOnAnotherDisk) {
+  run();
+  ASSERT_EQ(cluster_.close(app_), "");
+  app_.replace_disk();
+  write_orders_and_rows();
+  run();
+  EXPECT_THAT(results(), ElementsAre("1:together", "2:none"));
+  EXPECT_FALSE(app_.has_warned(uncertain_row));
+}
+
+TEST_P(NewRows, OfTheFirstSnapshotJoinEarlierRecordsWithTheirFirstVersion) {
+  cluster_.write("rows",
+                 {{"a", "once", past_ms_ + 60'000}, {"b", "CZ", past_ms_ + 60'000}, {"b", "DE", past_ms_ + 90'000}});
+  cluster_.write("orders", {{"a", "1", past_ms_}});
+  run();
+  EXPECT_FALSE(app_.has_warned(uncertain_row));
+  ASSERT_EQ(cluster_.close(app_), "");
+  cluster_.write("orders", {{"b", "2", past_ms_}});
+  run();
+  EXPECT_THAT(results(), ElementsAre("1:once", "2:CZ"));
+  EXPECT_TRUE(app_.has_warned("prices joined 1 record with a table that may lack"));
+}
+
+INSTANTIATE_TEST_SUITE_P(TopicOrStream, NewRows, ::testing::Values(0, 1, 2));
+
+TEST_F(RowHistory, AJoinWithACompactedTopicIsReported) {
+  cluster_.create("compacted", 1,
+                  {{"cleanup.policy", "compact"}, {"segment.ms", "1000"}, {"min.cleanable.dirty.ratio", "0.01"}});
+  cluster_.write("compacted", {{"other", "0"}});
+  for (const char* price : {"1", "2", "3"}) {
+    cluster_.write("compacted", {{"k", price}});
+    cluster_.live(1s);
+    if (*price != '3') cluster_.write("orders", {{"k", price}});
+    cluster_.live(2s);
+  }
+  cluster_.write("compacted", {{"last", "0"}});
+  ASSERT_TRUE(cluster_.await([&] { return cluster_.read("compacted").size() == 3; }));
+  join_topic("compacted");
+  run();
+  EXPECT_THAT(results(), ElementsAre("1:3", "2:3"));
+  ASSERT_EQ(cluster_.close(app_), "");
+  EXPECT_TRUE(app_.has_warned(uncertain_row));
+}
+
+class DeletedRow : public RowHistory {
+ protected:
+  void TearDown() override {
+    cluster_.write("rows", {{"k", "row", past_ms_}, {"k", std::nullopt, past_ms_ + 9'000}});
+    cluster_.write("orders", {{"k", "k", past_ms_ + 1'000}, {"k", "k", past_ms_ + 10'000}});
+    run();
+    EXPECT_TRUE(app_.has_warned("joined 1 record with a table that may lack the row of that time"));
+  }
+};
+
+TEST_F(DeletedRow, OfAGlobalTableIsReported) {
+  const auto rows = flow_.global_table<text, text>("rows", {.in_memory = true});
+  flow_.stream<text, text>("orders").left_join(rows, [](const text& key) { return key; }, describe_match).to("out");
+}
+
+TEST_F(DeletedRow, OfAJoinedTableIsReported) {
+  cluster_.create("makers", 1);
+  cluster_.write("makers", {{"k", "maker", past_ms_}});
+  join(flow_.table<text, text>("rows").join(flow_.table<text, text>("makers"), std::plus<text>(), {.name = "both"}));
+}
+
+TEST_F(RowHistory, EveryStepWithALastValueReportsAnOlderRecordOfAKey) {
+  class idle_processor final : public record_processor<text, text> {
+    void on_record(const record<text, text>&) override {}
+  };
+  static_cast<void>(flow_.table<text, text>("rows", {.name = "table"}));
+  const auto orders = flow_.stream<text, text>("orders");
+  static_cast<void>(orders.to_table({.name = "copy"}));
+  static_cast<void>(orders.group_by_key().reduce([](const text&, const text& last) { return last; }, {.name = "last"}));
+  static_cast<void>(orders.group_by_key().count({.name = "count"}));
+  flow_.add_store(make_key_value_store("own"));
+  orders.process<idle_processor>({"own"}).to("out");
+  const auto write = [&](const text& key, std::int64_t time_ms) {
+    for (const char* topic : {"rows", "orders"}) cluster_.write(topic, {{key, "", past_ms_ + time_ms}});
+  };
+  write("a", 9'000);
+  write("a", 8'990);
+  write("b", 3'000);
+  run();
+  EXPECT_FALSE(app_.has_warned(older_record));
+  write("b", 0);
+  cluster_.live(5s);
+  for (const text store : {"table", "copy", "last", "own"})
+    EXPECT_TRUE(app_.has_warned(store + " processed 1 record after a later one of the same key, by up to 3000 ms"))
+        << store;
+  EXPECT_FALSE(app_.has_warned("count processed"));
+}
+
+TEST_F(RowHistory, ARepartitionBeforeAnOutputSortsABacklog) {
+  cluster_.create("events", 3);
+  for (int i = 0; i < 300; ++i) cluster_.send("events", {"", "k", past_ms_ + (i * 20L)}, partition_id(i % 3));
+  cluster_.flush();
+  flow_.stream<text, text>("events").select_key([](const text& key) { return key; }).repartition().to("out");
+  run();
+  const std::vector<text_record> written = cluster_.read("out");
+  EXPECT_EQ(written.size(), 300);
+  EXPECT_TRUE(std::ranges::is_sorted(written, {}, &text_record::timestamp_ms));
+}
+
+}  // namespace row_history
+}  // namespace
+}  // namespace moldau::streams
