@@ -371,7 +371,10 @@ table_position join_tables(const table_position& left, const table_position& rig
     added->second.joins_after_record = is_shared;
   }
   joined_table rows(join, state);
-  if (stores.empty()) return {.at = at, .rows = std::make_shared<joined_table>(std::move(rows))};
+  // The sides know their earlier rows, while the store of two loaded tables' join may never have had them.
+  const bool is_read_from_sides = in.parts().watermark_idle_ms && in.parts().loads_tables_first.value_or(false) &&
+                                  !options.history_ms && windows_above(in.parts(), left.at.node).empty();
+  if (stores.empty() || is_read_from_sides) return {.at = at, .rows = std::make_shared<joined_table>(std::move(rows))};
   return {.at = at, .rows = std::make_shared<stored_join>(std::move(rows), stored_table(at, state))};
 }
 

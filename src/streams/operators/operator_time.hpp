@@ -93,9 +93,9 @@ class operator_context : public context {
   [[nodiscard]] virtual std::int64_t timestamp_for_wall_clock(std::int64_t now_ms) = 0;
   /// As `drop`, for a record whose window has closed.
   virtual void drop_late(std::string_view why) = 0;
-  /// A join with a table has found a row that is this much later than the current record.
+  /// A join with a table has found a row, or its deletion, that is this much later than the current record.
   virtual void note_later_row(std::int64_t lead_ms) = 0;
-  /// An aggregate already has a record of the current key that is this much later.
+  /// An aggregate, a table or a processor already has a record of the current key that is this much later.
   virtual void note_later_aggregate(std::int64_t lead_ms) = 0;
   /// Calls `work` once, when the current record or punctuation has reached all nodes. Nodes take their turns in the
   /// topology's order, and each may have one call pending. `work` must not throw.

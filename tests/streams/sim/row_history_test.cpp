@@ -21,7 +21,7 @@ using namespace std::chrono_literals;
 using ::testing::ElementsAre;
 using text = std::string;
 
-constexpr const char* uncertain_row = "may lack the row of that time";
+constexpr const char* uncertain_row = "may not have the row of that time";
 constexpr const char* older_record = "after a later one of the same key";
 
 text describe_match(const text& order, const text* row) {
@@ -99,7 +99,7 @@ TEST_P(NewRows, OfTheFirstSnapshotJoinEarlierRecordsWithTheirFirstVersion) {
   cluster_.write("orders", {{"b", "2", past_ms_}});
   run();
   EXPECT_THAT(results(), ElementsAre("1:once", "2:CZ"));
-  EXPECT_TRUE(app_.has_warned("prices joined 1 record with a table that may lack"));
+  EXPECT_TRUE(app_.has_warned("prices joined 1 record with a table that may not have"));
 }
 
 INSTANTIATE_TEST_SUITE_P(TopicOrStream, NewRows, ::testing::Values(0, 1, 2));
@@ -125,23 +125,27 @@ TEST_F(RowHistory, AJoinWithACompactedTopicIsReported) {
 
 class DeletedRow : public RowHistory {
  protected:
-  void TearDown() override {
+  void run_backlog() {
     cluster_.write("rows", {{"k", "row", past_ms_}, {"k", std::nullopt, past_ms_ + 9'000}});
     cluster_.write("orders", {{"k", "k", past_ms_ + 1'000}, {"k", "k", past_ms_ + 10'000}});
     run();
-    EXPECT_TRUE(app_.has_warned("joined 1 record with a table that may lack the row of that time"));
   }
 };
 
 TEST_F(DeletedRow, OfAGlobalTableIsReported) {
   const auto rows = flow_.global_table<text, text>("rows", {.in_memory = true});
   flow_.stream<text, text>("orders").left_join(rows, [](const text& key) { return key; }, describe_match).to("out");
+  run_backlog();
+  EXPECT_TRUE(app_.has_warned("joined 1 record with a table that may not have the row of that time"));
 }
 
-TEST_F(DeletedRow, OfAJoinedTableIsReported) {
-  cluster_.create("makers", 1);
-  cluster_.write("makers", {{"k", "maker", past_ms_}});
-  join(flow_.table<text, text>("rows").join(flow_.table<text, text>("makers"), std::plus<text>(), {.name = "both"}));
+TEST_F(DeletedRow, OfAStoredJoinOfTablesIsStillFound) {
+  cluster_.create("sellers", 1);
+  cluster_.write("sellers", {{"k", "seller", past_ms_}});
+  join(flow_.table<text, text>("rows").join(flow_.table<text, text>("sellers"), std::plus<text>(), {.name = "both"}));
+  run_backlog();
+  EXPECT_THAT(results(), ElementsAre("k:rowseller", "k:none"));
+  EXPECT_FALSE(app_.has_warned(uncertain_row));
 }
 
 TEST_F(RowHistory, EveryStepWithALastValueReportsAnOlderRecordOfAKey) {

@@ -170,7 +170,7 @@ TEST_F(BacklogJoin, AGlobalTableReportsThatItsRowWasLater) {
   flow_.stream<text, text>("products").for_each([](const text&) {});
   EXPECT_THAT(run(), ::testing::SizeIs(4));
   EXPECT_TRUE(
-      instance_.has_warned("joined 2 records with a table that may lack the row of that time: the key has a "
+      instance_.has_warned("joined 2 records with a table that may not have the row of that time: the key has a "
                            "change that is up to 7200000 ms later"));
 }
 

@@ -36,7 +36,8 @@ std::string describe_late_records(late_kind kind, const std::string& number, std
           number, lateness_ms, mixed_input_remedy);
     case late_kind::later_row:
       return fmt::format(
-          "joined {} with a table that may lack the row of that time: the key has a change that is up to {} ms later "
+          "joined {} with a table that may not have the row of that time: the key has a change that is up to {} ms "
+          "later "
           "than the record. That is harmless if the table was only filled after the records were written. {}Otherwise "
           "join a table that is neither global nor computed from other tables, and give its topic a "
           "min.compaction.lag.ms that is longer than the stream's backlog",
