@@ -10,10 +10,12 @@ from tools.compile.sysroot import apt_options
 CACHE = Path.home() / ".cache" / "moldau" / "roots"
 SECONDS = 900
 PATH = "/usr/sbin:/usr/bin"
-# The mounts belong to a namespace of their own, so they end with the command.
+# The mounts belong to a namespace of their own, so they end with the command. The root is moved to that namespace's top,
+# because a process in a plain chroot may not make a user namespace.
 ENTER = """
 root=$1; shift
-mount -t proc proc "$root/proc" && mount --rbind /dev "$root/dev" && exec "$(command -v chroot)" "$root" "$@"
+mount -t proc proc "$root/proc" && mount --rbind /dev "$root/dev" && mount --rbind "$root" "$root" && cd "$root" &&
+  mount --move . / && exec "$(command -v chroot)" . "$@"
 """
 
 

@@ -45,8 +45,11 @@ class Authority:
         request = self.folder / f"{name}.csr"
         openssl("req", "-new", *NEW_KEY, "-utf8", "-subj", subject or f"/CN={name}", "-addext", f"subjectAltName={hosts}",
                 "-keyout", made.key, "-out", request)
-        openssl("x509", "-req", "-in", request, "-CA", self.certificate, "-CAkey", self.key, "-days", str(days),
-                "-copy_extensions", "copy", "-out", made.certificate)
+        if days < 0:
+            self.sign_aged(request, made.certificate, 1 - days, days)
+        else:
+            openssl("x509", "-req", "-in", request, "-CA", self.certificate, "-CAkey", self.key, "-days", str(days),
+                    "-copy_extensions", "copy", "-out", made.certificate)
         openssl("pkcs12", "-export", "-in", made.certificate, "-inkey", made.key, "-certfile", self.certificate,
                 "-name", name, "-passout", f"pass:{PASSWORD}", "-out", made.pkcs12)
         made.pem.write_text(made.key.read_text() + made.certificate.read_text())
@@ -55,14 +58,18 @@ class Authority:
     def issue_aged(self, name: str, subject: str, days_ago: float, days_left: float) -> Path:
         """Returns the file with the key and a certificate whose validity began in the past."""
         made = self.issue(name, subject)
-        index, config = self.folder / f"{name}.index", self.folder / f"{name}.cnf"
-        index.touch()
+        self.sign_aged(self.folder / f"{name}.csr", made.certificate, days_ago, days_left)
+        made.pem.write_text(made.key.read_text() + made.certificate.read_text())
+        return made.pem
+
+    def sign_aged(self, request: Path, certificate: Path, days_ago: float, days_left: float) -> None:
+        """Uses `openssl ca`, because newer versions of `openssl x509` refuse a negative number of days."""
+        index, config = request.with_suffix(".index"), request.with_suffix(".cnf")
+        index.write_text("")
         config.write_text(f"[ca]\ndefault_ca=own\n[own]\ndatabase={index}\nserial={index}.serial\ndefault_md=sha256\n"
                           "copy_extensions=copy\npolicy=names\n[names]\ncommonName=supplied\n")
         start, end = (time.strftime("%y%m%d%H%M%SZ", time.gmtime(time.time() + days * 86_400))
                       for days in (-days_ago, days_left))
         openssl("ca", "-batch", "-notext", "-rand_serial", "-config", config, "-outdir", self.folder,
-                "-cert", self.certificate, "-keyfile", self.key, "-in", self.folder / f"{name}.csr",
-                "-startdate", start, "-enddate", end, "-out", made.certificate)
-        made.pem.write_text(made.key.read_text() + made.certificate.read_text())
-        return made.pem
+                "-cert", self.certificate, "-keyfile", self.key, "-in", request,
+                "-startdate", start, "-enddate", end, "-out", certificate)
