@@ -78,7 +78,10 @@ result<value> integer_value(std::int64_t number, const column_definition& column
   switch (field.type().kind) {
     case field_kind::boolean:
       if (number == 0 || number == 1) return value(number == 1);
-      return unconvertible(std::to_string(number), "set tinyint1.handling.mode=number");
+      return unconvertible(
+          std::to_string(number),
+          "set tinyint1.handling.mode=number, and change each boolean column that a target has for a "
+          "TINYINT(1) to a number, in PostgreSQL with ALTER TABLE t ALTER c TYPE smallint USING c::int");
     case field_kind::int8:
       return value(static_cast<std::int8_t>(number));
     case field_kind::int16:

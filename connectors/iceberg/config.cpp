@@ -5,6 +5,7 @@
 
 #include "common/http/http_settings.hpp"
 #include "common/s3/config_keys.hpp"
+#include "data/opt_in_settings.hpp"
 #include "file_store.hpp"
 #include "moldau/connect/utf8.hpp"
 #include "write_options.hpp"
@@ -183,7 +184,8 @@ sink_options read_options(const connect::settings& with, mistakes& out) {
                    .ignores_unknown_fields = flag("ignore-unknown-fields"),
                    .rounds_nanoseconds = flag("round-nanoseconds"),
                    .defers_null_columns = flag("defer-null-columns"),
-                   .has_deleted_marker = options.upserts};
+                   .has_deleted_marker = options.upserts,
+                   .expects_fractions = with.flag(data::opt_in::typed_values)};
   if (options.rules.evolves && options.rules.ignores_unknown_fields) {
     refuse(out, "iceberg.tables.ignore-unknown-fields", "can't be combined with iceberg.tables.evolve-schema-enabled");
   }

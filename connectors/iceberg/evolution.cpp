@@ -3,9 +3,11 @@
 #include <algorithm>
 #include <set>
 #include <span>
+#include <utility>
 
 #include "conversion.hpp"
 #include "data/copy_marks.hpp"
+#include "data/inferred_types.hpp"
 #include "data/marked_times.hpp"
 #include "data/padded_decimals.hpp"
 #include "data/wrapped_rows.hpp"
@@ -74,6 +76,10 @@ class column_deriver {
       return field{.kind = *named};
     }
     const value_kind kind = type ? kind_of_schema(type) : one.kind();
+    if (!type && may_get_fractions(one)) return field{.kind = type_kind::float64};
+    if (!type && kind == value_kind::decimal && data::is_declared_number(one)) {
+      return primitive_column(kind, std::max(one.scale(), data::inferred_decimal_scale));
+    }
     if (kind < value_kind::array || kind > value_kind::structure) {
       return primitive_column(kind, std::max(type ? type.scale() : one.scale(), scale_min_));
     }
@@ -112,6 +118,14 @@ class column_deriver {
   }
 
  private:
+  /// A number beyond 32 bits is mostly an id or a time, and its successors may be too large for a double.
+  [[nodiscard]] bool may_get_fractions(const value& one) const {
+    if (!rules_.expects_fractions || one.kind() != value_kind::int64 || data::is_declared_number(one)) return false;
+    const auto is_own = [&](const std::string& name) { return is_same_name(name, name_, rules_.ignores_case); };
+    return std::in_range<std::int32_t>(one.integer()) && !data::is_id_name(name_) &&
+           std::ranges::none_of(rules_.id_names, is_own);
+  }
+
   result<maybe_field> infer_map(const schema& type, const value& one, int depth) {
     std::vector<value> keys;
     std::vector<value> values;
@@ -131,6 +145,7 @@ class column_deriver {
   result<void> add_part(field& parent, std::string_view name, const schema& type, std::span<const value> samples,
                         int depth) {
     if (depth == 0 && rules_.has_deleted_marker && name == deleted_marker) return {};
+    if (parent.kind != type_kind::list) name_ = name;
     maybe_field part;
     for (std::size_t i = 0; !part && i < std::max<std::size_t>(samples.size(), 1); ++i) {
       MOLDAU_TRY_ASSIGN(part, infer(type, i < samples.size() ? samples[i] : value(), depth + 1));
@@ -192,6 +207,8 @@ class column_deriver {
   const schema_rules& rules_;
   std::span<const std::int32_t> identifiers_;
   std::int32_t scale_min_;
+  /// Of the field whose type is being inferred, or of its list.
+  std::string_view name_;
 };
 
 }  // namespace

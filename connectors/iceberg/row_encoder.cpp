@@ -12,6 +12,20 @@
 namespace moldau::connectors::iceberg {
 namespace {
 
+/// The remedy for a number that no promotion of its column makes room for. Otherwise empty.
+std::string describe_replacement(const field& column, const value& one) {
+  const bool is_integer_column = column.kind == type_kind::int32 || column.kind == type_kind::int64;
+  const bool is_exact = one.kind() == value_kind::int64 || one.kind() == value_kind::decimal;
+  std::string type;
+  if (is_integer_column && (one.kind() == value_kind::float32 || one.kind() == value_kind::float64)) type = "double";
+  if ((is_integer_column && one.kind() == value_kind::decimal) || (column.kind == type_kind::float64 && is_exact)) {
+    type = "decimal(38, 18)";
+  }
+  if (type.empty()) return type;
+  return ". Iceberg can't change that type: rename the column, add one with its old name and the type " + type +
+         ", and copy the old values to it";
+}
+
 std::unexpected<error> refuse_value(const field& column, const value& one, const schema& type = {}) {
   constexpr std::array<const char*, 18> kinds = {"null",    "boolean", "int8",   "int16", "int32",     "int64",
                                                  "float32", "float64", "string", "bytes", "array",     "map",
@@ -28,7 +42,7 @@ std::unexpected<error> refuse_value(const field& column, const value& one, const
       "The column " + column.name + " of type " + type_name(column) + " can't hold this " + kind + " exactly" +
       (needs_scale ? ". Iceberg can't change a scale: rename the column, and add one with its old name and the scale " +
                          std::to_string(one.scale())
-                   : ""));
+                   : describe_replacement(column, one)));
 }
 
 /// Whether it is or holds a list with items, or a map with keys that aren't names.

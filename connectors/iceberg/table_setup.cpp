@@ -92,10 +92,22 @@ void fit_following_rows(table_schema& columns, const sink_options& options, cons
   }
 }
 
+/// A double can't identify a row, and most partition transforms don't take one.
+schema_rules with_id_names(schema_rules rules, const table_options& table, const connect::record& first) {
+  rules.id_names = table.id_columns;
+  for (const auto& [path, transform] : table.partition_by) {
+    rules.id_names.push_back(path);
+    rules.id_names.push_back(path.substr(path.rfind('.') + 1));
+  }
+  const members key(first.key_schema, first.key);
+  for (std::size_t i = 0; key.is_valid() && i < key.size(); ++i) rules.id_names.emplace_back(key.name(i));
+  return rules;
+}
+
 result<void> create_table_for(const table_client& table, const sink_options& options, const connect::record& first,
                               const change& what) {
   const table_options& own = options.of_table(table.name);
-  MOLDAU_TRY_ASSIGN(const auto root, infer_column(*what.row_type, *what.row, options.rules));
+  MOLDAU_TRY_ASSIGN(const auto root, infer_column(*what.row_type, *what.row, with_id_names(options.rules, own, first)));
   if (!root || root->kind != type_kind::structure) {
     return bad_data("A table can only be created from a struct, or from a map without a schema, that has a field");
   }

@@ -6,9 +6,12 @@
 #include <utility>
 #include <vector>
 
+#include "data/base64.hpp"
+#include "data/inferred_types.hpp"
 #include "data/json.hpp"
 #include "data/marked_times.hpp"
 #include "moldau/connect/connector.hpp"
+#include "moldau/connect/decimal.hpp"
 
 namespace moldau::connectors::s3 {
 namespace {
@@ -17,6 +20,14 @@ namespace {
 constexpr std::size_t inferred_fields_max = 1000;
 constexpr int inferred_depth_max = 50;
 constexpr std::int64_t exact_double_max = std::int64_t{1} << 53;
+
+/// Null if the number needs more than the column's 38 digits, or more of them after the point.
+connect::value to_column_decimal(const connect::value& number) {
+  const auto out = connect::parse_decimal(data::to_json(number), data::inferred_decimal_scale);
+  if (!out) return {};
+  const auto is_digit = [](char one) { return one >= '0' && one <= '9'; };
+  return std::ranges::count_if(connect::decimal_text(*out), is_digit) <= 38 ? *out : connect::value();
+}
 
 /// The type that holds all values of a field.
 class inferred_type {
@@ -27,8 +38,9 @@ class inferred_type {
     has_fraction_ = has_fraction_ || one.kind() == float64;
     has_large_integer_ = has_large_integer_ || one.integer() > exact_double_max || one.integer() < -exact_double_max;
     // Whole numbers become doubles, so that the column keeps its type when a later object has a fraction.
-    const connect::value_kind kind = one.kind() == int64 ? float64 : one.kind();
-    is_mixed_ = (kind_ != null && kind_ != kind) || kind == decimal || (has_fraction_ && has_large_integer_);
+    const connect::value_kind kind = one.kind() == int64 || one.kind() == decimal ? float64 : one.kind();
+    has_long_fraction_ = has_long_fraction_ || one.kind() == decimal;
+    is_mixed_ = kind_ != null && kind_ != kind;
     kind_ = kind;
     if (kind == string) ++text_count_;
     if (kind == array) child("", 0);
@@ -50,8 +62,32 @@ class inferred_type {
     if (one.kind() != connect::value_kind::array || is_mixed_) return;
     for (const connect::value& item : one.items()) child("", 0).add_marked_times(item);
   }
+  /// Call it after `add`, with the value from before it became JSON. `name` is its field's, or its list's.
+  void add_declared_types(const connect::value& one, std::string_view name) {
+    using enum connect::value_kind;
+    if (is_mixed_) return;
+    if (one.kind() == bytes) ++bytes_count_;
+    is_whole_ = is_whole_ || (one.kind() == int64 && (data::is_declared_number(one) || data::is_id_name(name)));
+    is_decimal_ = is_decimal_ || (one.kind() == decimal && data::is_declared_number(one));
+    for (std::size_t i = 0; i < one.map_size(); ++i) {
+      child(one.map_key(i).text(), i).add_declared_types(one.map_value(i), one.map_key(i).text());
+    }
+    if (one.kind() != array) return;
+    for (const connect::value& item : one.items()) child("", 0).add_declared_types(item, name);
+  }
+  /// Call it with each parsed row after the last `add`.
+  void check_decimals(const connect::value& one) {
+    if (is_mixed_ || one.is_null()) return;
+    is_mixed_ = is_decimal_ && to_column_decimal(one).is_null();
+    for (const connect::value& item : one.items()) children_[0].check_decimals(item);
+    for (std::size_t i = 0; i < one.map_size(); ++i) child(one.map_key(i).text(), i).check_decimals(one.map_value(i));
+  }
+  [[nodiscard]] bool has_decimals() const {
+    return is_decimal_ || std::ranges::any_of(children_, &inferred_type::has_decimals);
+  }
   [[nodiscard]] bool is_json_text() const {
-    return is_mixed_ || (kind_ == connect::value_kind::map && children_.empty());
+    const bool exceeds_double = !is_decimal_ && (has_long_fraction_ || (has_fraction_ && has_large_integer_));
+    return is_mixed_ || exceeds_double || (kind_ == connect::value_kind::map && children_.empty());
   }
 
   /// Call it after the last `add`, and before `convert`.
@@ -59,6 +95,12 @@ class inferred_type {
     using enum connect::value_kind;
     connect::schema_parts parts{.type = connect::schema_type::string, .is_optional = true};
     if (is_json_text()) return type_ = connect::schema(parts);
+    if (is_decimal_) {
+      return type_ = connect::schema::decimal(data::inferred_decimal_scale)
+                         .parameter("connect.decimal.precision", "38")
+                         .optional();
+    }
+    if (is_bytes()) parts.type = connect::schema_type::bytes;
     if (is_time() && time_kind_ == data::logical_kind::date) return type_ = connect::schema::date().optional();
     if (is_time()) {
       // The encoder in connectors/parquet reads these two.
@@ -67,7 +109,7 @@ class inferred_type {
                           {"moldau.timestamp.zone", time_kind_ == data::logical_kind::instant ? "UTC" : ""}};
     }
     if (kind_ == boolean) parts.type = connect::schema_type::boolean;
-    if (kind_ == float64) parts.type = has_large_integer_ ? connect::schema_type::int64 : connect::schema_type::float64;
+    if (kind_ == float64) parts.type = is_integer() ? connect::schema_type::int64 : connect::schema_type::float64;
     if (kind_ == array) {
       parts.type = connect::schema_type::array;
       parts.items = children_[0].make_schema();
@@ -90,7 +132,9 @@ class inferred_type {
       if (time_kind_ != data::logical_kind::date) return us;
       return connect::value::date(static_cast<std::int32_t>(us / 86'400'000'000));
     }
-    if (kind_ == float64 && !has_large_integer_) return one.number();
+    if (is_decimal_) return to_column_decimal(one);
+    if (is_bytes()) return connect::value::bytes(as_bytes(data::from_base64(one.text()).value()));
+    if (kind_ == float64 && !is_integer()) return one.number();
     if (kind_ != array && kind_ != map) return one;
     std::vector<connect::value> parts;
     for (const connect::value& item : one.items()) parts.push_back(children_[0].convert(item));
@@ -105,6 +149,8 @@ class inferred_type {
            data::marked_kind(one) != data::logical_kind::none;
   }
   [[nodiscard]] bool is_time() const { return time_count_ > 0 && time_count_ == text_count_; }
+  [[nodiscard]] bool is_bytes() const { return bytes_count_ > 0 && bytes_count_ == text_count_; }
+  [[nodiscard]] bool is_integer() const { return has_large_integer_ || (is_whole_ && !has_fraction_); }
   inferred_type& child(std::string_view name, std::size_t likely_index) {
     if (likely_index < children_.size() && children_[likely_index].name_ == name) return children_[likely_index];
     const auto found = std::ranges::find(children_, name, &inferred_type::name_);
@@ -118,6 +164,12 @@ class inferred_type {
   bool is_mixed_ = false;
   bool has_fraction_ = false;
   bool has_large_integer_ = false;
+  /// A number has more digits than a double holds.
+  bool has_long_fraction_ = false;
+  /// The types that values have declared.
+  bool is_whole_ = false;
+  bool is_decimal_ = false;
+  std::size_t bytes_count_ = 0;
   /// The texts, and those of them that are times of the first one's kind.
   std::size_t text_count_ = 0;
   std::size_t time_count_ = 0;
@@ -128,12 +180,14 @@ class inferred_type {
 
 class inferring_encoder final : public object_encoder {
  public:
-  explicit inferring_encoder(std::shared_ptr<object_format> typed) : typed_(std::move(typed)) {}
+  inferring_encoder(std::shared_ptr<object_format> typed, bool keeps_types)
+      : typed_(std::move(typed)), keeps_types_(keeps_types) {}
 
   result<void> add(const connect::value& one, std::string_view prepared, std::string& /*out*/) override {
     MOLDAU_TRY_ASSIGN(const connect::value row, data::parse_json(prepared));
     row_type_.add(row);
     row_type_.add_marked_times(one);
+    if (keeps_types_) row_type_.add_declared_types(one, "");
     if (row_type_.is_json_text()) {
       return connect::fatal("The records have more than " + std::to_string(inferred_fields_max) +
                             " different fields, which is too many for columns without a schema. Use JsonFormat");
@@ -143,6 +197,9 @@ class inferring_encoder final : public object_encoder {
   }
   result<void> flush(std::string& /*out*/) override { return {}; }
   result<void> finish(std::string& out) override {
+    if (row_type_.has_decimals()) {
+      for (const std::string& row : rows_) row_type_.check_decimals(data::parse_json(row).value());
+    }
     const connect::schema& type = row_type_.make_schema();
     MOLDAU_TRY_ASSIGN(const auto encoder, typed_->open(type));
     for (std::string prepared; !rows_.empty(); rows_.pop_front()) {
@@ -157,6 +214,7 @@ class inferring_encoder final : public object_encoder {
 
  private:
   std::shared_ptr<object_format> typed_;
+  bool keeps_types_;
   inferred_type row_type_;
   /// As JSON, which is smaller than values.
   std::deque<std::string> rows_;
@@ -165,7 +223,8 @@ class inferring_encoder final : public object_encoder {
 
 class inferring_format final : public object_format {
  public:
-  explicit inferring_format(std::unique_ptr<object_format> typed) : typed_(std::move(typed)) {}
+  inferring_format(std::unique_ptr<object_format> typed, bool keeps_types)
+      : typed_(std::move(typed)), keeps_types_(keeps_types) {}
 
   result<void> prepare(const connect::schema& type, const connect::value& one, std::string& prepared) override {
     if (type) return typed_->prepare(type, one, prepared);
@@ -176,17 +235,18 @@ class inferring_format final : public object_format {
   }
   result<std::unique_ptr<object_encoder>> open(const connect::schema& type) override {
     if (type) return typed_->open(type);
-    return std::make_unique<inferring_encoder>(typed_);
+    return std::make_unique<inferring_encoder>(typed_, keeps_types_);
   }
 
  private:
   std::shared_ptr<object_format> typed_;
+  bool keeps_types_;
 };
 
 }  // namespace
 
-std::unique_ptr<object_format> with_inferred_schemas(std::unique_ptr<object_format> typed) {
-  return std::make_unique<inferring_format>(std::move(typed));
+std::unique_ptr<object_format> with_inferred_schemas(std::unique_ptr<object_format> typed, bool keeps_types) {
+  return std::make_unique<inferring_format>(std::move(typed), keeps_types);
 }
 
 }  // namespace moldau::connectors::s3

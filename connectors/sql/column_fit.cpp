@@ -364,6 +364,13 @@ result<value> fit_to_column(const database& in, const value& one, const column& 
   }
   // PostgreSQL would take them for the type's binary form.
   if (one.kind() == value_kind::bytes) return refuse_value(into, "bytes");
+  // Only PostgreSQL has a real boolean; SQLite's columns take any value.
+  if (into.declared == "bool" && in.has_time_types() && one.kind() >= value_kind::int8 &&
+      one.kind() <= value_kind::int64 && one.integer() != 0 && one.integer() != 1) {
+    return refuse_value(into, std::to_string(one.integer()) + "; make it a number with ALTER TABLE ... ALTER " +
+                                  in.quoted(std::string_view(into.name)) + " TYPE integer USING " +
+                                  in.quoted(std::string_view(into.name)) + "::int");
+  }
   if (into.type == column_type::time) return fit_time(one, into, may_round);
   if (into.type == column_type::date || into.type == column_type::timestamp)
     return fit_instant(in, one, into, may_round);

@@ -113,10 +113,10 @@ result<std::shared_ptr<const sql_sink_task::topic_plan>> sql_sink_task::plan(con
       is_allowed ? table.statement_for(*database_, layout, options_) : result<row_statement>(row_statement());
   for (const std::string& line : table.take_warnings()) warn_once(line);
   if (table.take_is_created() && partitions_[partition_of(one)].known_next > 0) {
-    context_->log(severity::warning,
-                  "The table " + name + " was created at " + place_of(one) +
-                      ". If it has existed before, it lacks the earlier records: to write them "
-                      "again, stop the connector and reset its offsets with 'moldau connect offsets'");
+    task_note(*context_).warn("creation of " + name,
+                              "The table " + name + " was created at " + place_of(one) +
+                                  ". If it has existed before, it lacks the earlier records: to write them "
+                                  "again, stop the connector and reset its offsets with 'moldau connect offsets'");
   }
   MOLDAU_TRY(statement);
   known = std::make_shared<topic_plan>(topic_plan{std::move(name), std::move(layout), *std::move(statement)});

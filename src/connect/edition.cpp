@@ -51,6 +51,10 @@ bool maintains_tables(const settings& sink) {
   return sink.flag("auto.create") && sink.flag("auto.evolve");
 }
 
+bool writes_avro_files(const settings& sink) {
+  return detail::trim(sink.text("format.class")).ends_with("AvroFormat");
+}
+
 /// A released edition never changes.
 constexpr edition_default edition_2027[] = {
     {data::opt_in::rows, "true", default_scope::sinks, true, {"value.converter.rows"}},
@@ -72,6 +76,7 @@ constexpr edition_default edition_2027[] = {
     {"skipped.operations", "none", default_scope::declaring, true, {}, sends_whole_events},
     {"truncate.enabled", "true", default_scope::declaring, false, {}, deletes_rows},
     {"auto.drop.not.null", "true", default_scope::declaring, false, {}, maintains_tables},
+    {"scrub.invalid.names", "true", default_scope::declaring, false, {}, writes_avro_files},
     {data::opt_in::retry_outages, "true", default_scope::all, false, {"max.retries", "connection.attempts"}},
     {data::opt_in::topics_refresh_ms,
      "3000",
@@ -132,7 +137,8 @@ config_definition opt_in_keys() {
        .least = 1},
       flag(data::opt_in::skip_only_bad_records,
            "Whether errors.tolerance=all leaves all else as it is, and reports the records that it skips."),
-      flag(data::opt_in::strict_masks, "Whether a task fails if a schema proves that a mask matches nothing.")};
+      flag(data::opt_in::strict_masks,
+           "Whether masks reach nested fields, and a task fails if one provably matches nothing.")};
 }
 
 bool worker_has_edition(const worker_config& worker) {

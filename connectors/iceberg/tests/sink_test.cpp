@@ -5,6 +5,7 @@
 #include <ranges>
 
 #include "common/tests/random_values.hpp"
+#include "data/inferred_types.hpp"
 #include "fake_lake.hpp"
 #include "moldau/connect/decimal.hpp"
 
@@ -66,6 +67,22 @@ TEST_F(IcebergSink, ANewTableFitsAllRowsOfTheFirstPoll) {
   ASSERT_TRUE(running->task.put(poll));
   EXPECT_EQ(refusals().size(), 1);
   EXPECT_EQ(committed().size(), 2);
+}
+
+TEST_F(IcebergSink, WithTypedValuesAWholeNumbersColumnTakesLaterFractionsAndIdsStayExact) {
+  start({{"moldau.typed.values", "true"},
+         {"iceberg.tables.evolve-schema-enabled", "true"},
+         {"iceberg.tables.upsert-mode-enabled", "true"}});
+  send(R"({"no":1,"paid":5,"userId":2,"at":1700000000000})", R"({"no":1})");
+  commit();
+  ASSERT_TRUE(put(value::map({{"no", 2}, {"visits", data::declare_number(std::int64_t{3})}}), json(R"({"no":2})")));
+  send(R"({"no":3,"paid":4.5,"userId":9007199254740993,"new":1})", R"({"no":3})");
+  send(R"({"no":4,"new":0.5})", R"({"no":4})");
+  EXPECT_THAT(refusals(), IsEmpty());
+  EXPECT_EQ(committed().size(), 4);
+  EXPECT_EQ(lake->columns("db.t"), "no long required, paid double, userId long, at long, visits long, new double");
+  send(R"({"no":5,"at":0.5})", R"({"no":5})");
+  EXPECT_THAT(refusals(), ElementsAre(HasSubstr("the type double")));
 }
 
 TEST_F(IcebergSink, EnvelopesInsertUpdateAndDelete) {

@@ -1,6 +1,7 @@
 #include "mongodb/bson/schema_inference.hpp"
 
 #include "data/copy_marks.hpp"
+#include "data/inferred_types.hpp"
 #include "data/logical_types.hpp"
 #include "moldau/connect/utf8.hpp"
 #include "mongodb/bson/scalars.hpp"
@@ -189,6 +190,10 @@ result<schema> schema_inference::infer(const bson_view& document, std::string_vi
   merge_into(whole, document, rules_);
   MOLDAU_TRY_ASSIGN(schema_parts parts, structure_parts(whole, std::string(name), rules_));
   parts.name = name;
+  // Keys have no name, and MongoDB's own source is known by its names.
+  if (rules_.keeps_types && rules_.style == inference_style::debezium && !name.empty()) {
+    parts.parameters.emplace_back(data::inferred_schema_parameter, "true");
+  }
   signature_bytes_ += signature.size();
   if (signature_bytes_ > cached_signature_bytes_max) {
     by_signature_.clear();

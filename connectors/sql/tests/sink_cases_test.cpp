@@ -150,6 +150,23 @@ TEST_P(SqlSinkCases, KeysThatDifferInCaseOrPaddingNeverShareARow) {
   }
 }
 
+TEST_P(SqlSinkCases, ABooleanColumnThatBecomesANumberTakesEarlierBooleansAndStatusCodes) {
+  start_sink({{"auto.create", "true"}, {"auto.evolve", "true"}});
+  const auto row = [](std::int32_t id, const schema& type, const value& state) {
+    return value::structure(schema::structure().field("id", schema::int32()).field("st", type), {id, state});
+  };
+  write("t", {row(1, schema::boolean(), true)});
+  if (is("postgres")) {
+    write("t", {row(3, schema::int16(), std::int16_t{2})});
+    EXPECT_TRUE(refusals().contains(R"(ALTER "st" TYPE integer USING "st"::int)")) << refusals();
+    worker_.reported.clear();
+    run(R"(ALTER TABLE t ALTER "st" TYPE integer USING "st"::int)");
+    start_sink({{"auto.create", "true"}, {"auto.evolve", "true"}});
+  }
+  write("t", {row(2, schema::boolean(), false), row(3, schema::int16(), std::int16_t{2})});
+  EXPECT_EQ(rows("SELECT st + 0 FROM t ORDER BY id") + refusals(), "1;0;2");
+}
+
 TEST_P(SqlSinkCases, ANewColumnGivesEarlierRowsItsFieldsDefault) {
   const auto debezium = [](const schema& base, const std::string& name) { return base.named("io.debezium." + name); };
   const std::vector<std::pair<schema, value>> defaults = {

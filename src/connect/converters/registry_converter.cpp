@@ -7,10 +7,12 @@
 #include "connect/converters/checked_settings.hpp"
 #include "connect/converters/compatible_schemas.hpp"
 #include "connect/converters/protobuf_subjects.hpp"
+#include "connect/data/leaf_walk.hpp"
 #include "moldau/connect/connector.hpp"
 #include "moldau/schema/framing.hpp"
 #include "schema/definitions.hpp"
 #include "schema/formats/variants.hpp"
+#include "schema/original_names.hpp"
 #include "security/tls/settings.hpp"
 
 namespace moldau::connect {
@@ -94,6 +96,8 @@ void add_format_keys(config_definition& to, schemas::format type) {
   }
   if (type == schemas::format::avro) {
     add_flag(to, "enhanced.avro.schema.support", false, "Write enums as enums, and name a union's fields in full.");
+    add_flag(to, "keep.field.names", false,
+             "Scrub invalid names, with a mark by which moldau reads them unchanged. True in edition 2027.");
   } else if (type == schemas::format::protobuf) {
     add_flag(to, "optional.for.nullables", true,
              "Mark nullable fields as optional; otherwise a null becomes 0 or empty.");
@@ -132,6 +136,20 @@ schemas::connect_options read_connect_options(const settings& with) {
           .has_open_objects = with.flag("object.additional.properties"),
           .validates_json = with.flag("json.fail.invalid.schema"),
           .marks_null_lists = with.flag("mark.null.lists")};
+}
+
+/// Gives each field that Avro must rename a parameter with its name.
+schema note_original_names(const schema& type) {
+  if (!type || type.type() < schema_type::array) return type;
+  const schema inner = replace_member_types(type, note_original_names);
+  schema_parts parts = inner.parts();
+  bool is_same = true;
+  for (auto& [name, field] : parts.fields) {
+    if (schemas::scrubbed_name(name) == name) continue;
+    field = field.parameter(schemas::original_name_parameter, name);
+    is_same = false;
+  }
+  return is_same ? inner : schema(parts);
 }
 
 /// The subject for the strategies that use the record's name.
@@ -203,6 +221,8 @@ result<void> registry_converter::configure(const settings& with, bool is_key) {
   MOLDAU_TRY_ASSIGN(schemas::registry_client client, make_registry_client(with));
   schemas_.emplace(std::move(client));
   options_ = read_connect_options(with);
+  keeps_names_ = with.flag("keep.field.names") && options_.has_metadata && !options_.scrubs_names;
+  options_.scrubs_names = options_.scrubs_names || keeps_names_;
   write_options_ = options_;
   if (with.flag("allow.null.as.empty")) write_options_.marks_optional = false;
   is_key_ = is_key;
@@ -231,7 +251,7 @@ result<void> registry_converter::encode(std::string_view topic, const schema& ty
   auto& by_topic = targets_.try_emplace(type.raw(), cached_target{.type = type, .by_topic = {}}).first->second.by_topic;
   auto found = by_topic.find(topic);
   if (found == by_topic.end()) {
-    MOLDAU_TRY_ASSIGN(write_target target, find_target(topic, type));
+    MOLDAU_TRY_ASSIGN(write_target target, find_target(topic, keeps_names_ ? note_original_names(type) : type));
     if (by_topic.size() > cached_targets_max) by_topic.clear();
     found = by_topic.emplace(topic, std::move(target)).first;
   }

@@ -62,6 +62,7 @@ class registry_converter : public record_converter {
   bool auto_registers_ = true;
   bool uses_latest_ = false;
   bool normalizes_ = false;
+  bool keeps_names_ = false;
   bool keeps_compatible_ = false;
   bool is_dry_run_ = false;
   std::int32_t fixed_id_ = -1;

@@ -134,6 +134,10 @@ class date_reader {
     return true;
   }
   [[nodiscard]] bool has_more() const { return !detail::trim(rest_).empty(); }
+  /// Whether the rest adds nothing to a time in UTC, as ".000Z" or "+00:00".
+  [[nodiscard]] bool has_only_zeros() const {
+    return detail::trim(rest_) == "UTC" || rest_.find_first_not_of(" .:+0Z") == std::string_view::npos;
+  }
   /// Of the last number, if it had no sign.
   [[nodiscard]] std::size_t digit_count() const { return digit_count_; }
 
@@ -242,6 +246,11 @@ class date_fields {
   int count_ = 0;
 };
 
+std::int64_t fraction_to_ns(std::int64_t fraction, std::size_t digit_count) {
+  for (std::size_t i = digit_count; i < 9; ++i) fraction *= 10;
+  return fraction;
+}
+
 }  // namespace
 
 result<date_format> date_format::compile(std::string_view pattern) {
@@ -289,7 +298,27 @@ std::string date_format::format(std::int64_t time_ms) const {
   return out;
 }
 
-std::string_view date_format::pattern_surprise() const {
+std::string date_format::format_exactly(precise_time time) const {
+  date_format literal = *this;
+  for (piece& part : literal.pieces_) {
+    if (part.letter != 'S') continue;
+    part.letter = 0;
+    part.text = fmt::format("{:03}{:06}", data::floor_mod(time.ms, 1000), time.ns);
+    part.text.resize(part.count, '0');
+  }
+  return literal.format(time.ms);
+}
+
+int date_format::fraction_digits() const {
+  const auto found = std::ranges::find(pieces_, 'S', &piece::letter);
+  return found == pieces_.end() ? 0 : static_cast<int>(found->count);
+}
+
+bool date_format::has_zone() const {
+  return std::ranges::any_of(pieces_, [](const piece& part) { return std::string_view("zZX").contains(part.letter); });
+}
+
+std::string_view date_format::pattern_surprise(bool is_exact) const {
   const auto has = [&](std::string_view letters) {
     return std::ranges::any_of(pieces_, [&](const piece& part) { return letters.contains(part.letter); });
   };
@@ -298,11 +327,29 @@ std::string_view date_format::pattern_surprise() const {
   if (has("m") && has("d") && !has("ML")) return "the format's m is the minute; the month is M";
   if (has("hK") && !has("a")) return "the format's hour has no AM or PM; the hour from 0 to 23 is H";
   const auto is_fraction = [](const piece& part) { return part.letter == 'S' && part.count > 3; };
-  if (std::ranges::any_of(pieces_, is_fraction)) return "the format's S counts milliseconds, however many there are";
+  if (!is_exact && std::ranges::any_of(pieces_, is_fraction))
+    return "the format's S counts milliseconds, however many there are";
   return {};
 }
 
 result<std::int64_t> date_format::parse(std::string_view text, std::int64_t now_ms, std::string_view* surprise) const {
+  std::string_view found;
+  MOLDAU_TRY_ASSIGN(const precise_time time, read(text, now_ms, strictness::java, found));
+  if (surprise != nullptr) *surprise = found;
+  return time.ms;
+}
+
+result<date_format::precise_time> date_format::parse_exactly(std::string_view text, std::int64_t now_ms,
+                                                             bool is_date) const {
+  std::string_view surprise;
+  auto time = read(text, now_ms, is_date ? strictness::exact_date : strictness::exact, surprise);
+  if (!time || surprise.empty()) return time;
+  return bad_data(fmt::format("The time {} doesn't fit the format {}. In Kafka's transform, {}", text.substr(0, 100),
+                              pattern_, surprise));
+}
+
+result<date_format::precise_time> date_format::read(std::string_view text, std::int64_t now_ms, strictness mode,
+                                                    std::string_view& surprise) const {
   const auto refuse = [&] {
     return bad_data(fmt::format("Could not parse timestamp: value ({}) does not match pattern ({})",
                                 text.substr(0, 100), pattern_));
@@ -310,6 +357,7 @@ result<std::int64_t> date_format::parse(std::string_view text, std::int64_t now_
   const data::civil_date today = java_civil(data::floor_div(now_ms, data::ms_per_day));
   const std::int64_t first_year = today.year - 80;
   char ambiguous_year = 0;
+  std::int64_t fraction_ns = 0;
   date_reader reader(text);
   date_fields fields;
   for (std::size_t i = 0; i < pieces_.size(); ++i) {
@@ -324,10 +372,14 @@ result<std::int64_t> date_format::parse(std::string_view text, std::int64_t now_
       number = first_year + data::floor_mod(*number - first_year, 100);
       if (number == first_year) ambiguous_year = part.letter;
     }
-    if (surprise != nullptr && part.letter == 'S' && *number != 0 && reader.digit_count() != 3) {
-      *surprise = "a fraction of a second without three digits was read as a number of milliseconds";
-    } else if (surprise != nullptr && part.letter == 'y' && part.count > 2 && reader.digit_count() <= 2) {
-      *surprise = "a year with two digits was read as one of the first century; use yy";
+    if (part.letter == 'S' && mode != strictness::java) {
+      if (reader.digit_count() == 0 || reader.digit_count() > 9) return refuse();
+      fraction_ns = fraction_to_ns(*number, reader.digit_count());
+      number = fraction_ns / 1'000'000;
+    } else if (part.letter == 'S' && *number != 0 && reader.digit_count() != 3) {
+      surprise = "a fraction of a second without three digits was read as a number of milliseconds";
+    } else if (part.letter == 'y' && part.count > 2 && reader.digit_count() <= 2) {
+      surprise = "a year with two digits was read as one of the first century; use yy";
     }
     fields.set(part.letter, *number);
   }
@@ -339,11 +391,13 @@ result<std::int64_t> date_format::parse(std::string_view text, std::int64_t now_
     time_ms = fields.time_ms();
   }
   if (!time_ms) return refuse();
-  if (surprise != nullptr && surprise->empty()) {
-    if (reader.has_more()) *surprise = "text after the end of the format, such as a time or a zone, was ignored";
-    if (!fields.match(*time_ms)) *surprise = "a number out of range, such as month 13, was carried into another date";
+  if (surprise.empty()) {
+    const bool may_have_more = mode == strictness::exact_date || (mode == strictness::exact && reader.has_only_zeros());
+    if (reader.has_more() && !may_have_more)
+      surprise = "text after the end of the format, such as a time or a zone, was ignored";
+    if (!fields.match(*time_ms)) surprise = "a number out of range, such as month 13, was carried into another date";
   }
-  return *time_ms;
+  return precise_time{*time_ms, static_cast<std::int32_t>(fraction_ns % 1'000'000)};
 }
 
 }  // namespace moldau::connect

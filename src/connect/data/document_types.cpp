@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "data/base64.hpp"
+#include "data/inferred_types.hpp"
 #include "data/marked_times.hpp"
 #include "moldau/connect/decimal.hpp"
 
@@ -52,7 +53,28 @@ value restore_document_types(const value& extended, const value& plain) {
   }
   if (extended.find("$date") != nullptr) return data::mark_time(data::logical_kind::instant, plain);
   const value* const digits = extended.find("$numberDecimal");
-  return digits != nullptr ? parse_decimal(digits->text()).value_or(plain) : plain;
+  if (digits != nullptr) return data::declare_number(parse_decimal(digits->text()).value_or(plain));
+  return extended.find("$numberLong") != nullptr ? data::declare_number(plain) : plain;
+}
+
+value to_typed_document(const schema& inferred, const value& one) {
+  if (one.is_null()) return one;
+  if (const data::logical_kind kind = data::logical_type_of(inferred).kind; kind != data::logical_kind::none) {
+    return data::declare_number(data::mark_time(kind, data::to_readable(inferred, one)));
+  }
+  if (one.kind() == value_kind::array) {
+    std::vector<value> items;
+    for (const value& item : one.items()) items.push_back(to_typed_document(inferred.items(), item));
+    return value::array(items);
+  }
+  if (one.kind() != value_kind::structure) {
+    return one.kind() == value_kind::int32 ? value(one.integer()) : data::declare_number(one);
+  }
+  std::vector<value::entry> entries;
+  for (std::size_t i = 0; i < inferred.field_count(); ++i) {
+    entries.emplace_back(inferred.field_name(i), to_typed_document(inferred.field_type(i), one.items()[i]));
+  }
+  return value::map(entries);
 }
 
 }  // namespace moldau::connect

@@ -38,7 +38,8 @@ bool detects_by_default(const environment& in, const std::string& role) {
 /// Gives a transform those of its connector's settings that concern it.
 void inherit_settings(const settings& connector, properties& transform) {
   if (connector.flag(data::opt_in::keep_nulls)) transform.try_emplace("replace.null.with.default", "false");
-  for (const std::string_view name : {data::opt_in::typed_values, std::string_view("unavailable.value.placeholder")}) {
+  for (const std::string_view name :
+       {data::opt_in::typed_values, data::opt_in::strict_masks, std::string_view("unavailable.value.placeholder")}) {
     if (connector.has(name)) transform.try_emplace(std::string(name), connector.text(name));
   }
   // The outbox router needs no schema for a payload that is written as plain JSON.
@@ -276,6 +277,8 @@ result<named_converter> make_converter(const environment& in, const std::string&
     const std::string key =
         in.connector->kind == abi::plugin_kind::sink ? "wrapper.for.nullables" : "keep.schemas.compatible";
     if (has_key(key)) given.try_emplace(key, "true");
+    if (has_key("keep.field.names") && !given.contains("scrub.invalid.names"))
+      given.try_emplace("keep.field.names", "true");
     if (has_key("mark.null.lists")) given.try_emplace("mark.null.lists", "true");
   }
   const bool has_decimal_format = given.contains("decimal.format");

@@ -51,7 +51,11 @@ void deletion_column::apply(typed_value& row, const schema& key_type, bool is_ca
     row = {extended_, value::structure(extended_, fields)};
     return;
   }
-  if (row.value[deletion_marker] != value(true)) return;
+  if (row.value[deletion_marker] != value(true)) {
+    // The deletions of rows without a schema get none either, so that their key has the same column.
+    if (!given_ && row.value.kind() == value_kind::map) follow(schema::structure());
+    return;
+  }
   has_deletions_ = true;
   if (!given_ && key_type && key_type.type() == schema_type::structure) follow(key_type);
   if (auto typed = given_ ? to_typed_deletion(extended_, row.value) : std::nullopt)

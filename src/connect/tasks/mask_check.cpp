@@ -8,6 +8,8 @@
 
 #include "connect/transforms/field_protection.hpp"
 #include "connect/transforms/marked_deletions.hpp"
+#include "connect/transforms/nested_fields.hpp"
+#include "data/inferred_types.hpp"
 #include "data/opt_in_settings.hpp"
 #include "data/wrapped_rows.hpp"
 
@@ -41,6 +43,27 @@ std::string find_similar_field(const schema& type, const value& one, std::string
   return {};
 }
 
+/// A change event has its row twice, so a path into one of them would leave the other unprotected.
+bool has_field(const value& part, std::string_view name, bool follows_paths) {
+  if (part.find(name) != nullptr) return true;
+  return follows_paths && name.contains('.') && !data::is_change_event(part) &&
+         match_path(part.type(), part, name) == path_match::exact;
+}
+
+/// The remedy, if the record itself shows that the field would pass unprotected. Otherwise empty.
+std::string describe_leak(const value& part, std::string_view name) {
+  if (data::is_change_event(part)) {
+    return data::is_document_event(part)
+               ? "MongoDB's change events have their document as text, so put ExtractNewDocumentState before this "
+                 "transform, or move this transform to the sink"
+           : name.contains('.') ? "The records are change events, so put ExtractNewRecordState before this transform"
+                                : "";
+  }
+  const path_match match = match_path(part.type(), part, name);
+  if (match == path_match::other_case) return "The records have that name in another case";
+  return match == path_match::inside_text ? "It would be inside a text, so name the text's own field" : "";
+}
+
 }  // namespace
 
 mask_check::mask_check(std::string alias, std::string_view class_name, const field_protection& transform,
@@ -60,13 +83,14 @@ result<void> mask_check::check(const record& in, task_status& status) {
   // Heartbeats and the like hold no rows.
   if (type && type.name().starts_with("io.debezium.connector.")) return {};
   // A schema that was inferred from one document says nothing about the others.
-  const bool has_schema = type && !data::has_inferred_scales(type);
+  const bool has_schema = type && !data::is_inferred_schema(type);
   // The row of a deletion has only the key's fields.
   const bool is_deletion = !type && part[deletion_marker] == value(true);
   for (auto& [name, state] : fields_) {
-    if (part.find(name) == nullptr) {
+    if (!has_field(part, name, is_strict_)) {
       if (is_deletion) continue;
-      if (has_schema || (!state.has_matched && !state.is_reported))
+      const bool is_new = !state.has_matched && (is_strict_ || !state.is_reported);
+      if (has_schema || is_new || (is_strict_ && !describe_leak(part, name).empty()))
         MOLDAU_TRY(report(in, part, has_schema, name, status));
       continue;
     }
@@ -84,12 +108,18 @@ result<void> mask_check::report(const record& in, const value& part, bool has_sc
                                 task_status& status) {
   field_state& state = fields_.at(field);
   const std::string similar = find_similar_field(part.type(), part, field);
-  const bool is_proven = has_schema && (!similar.empty() || has_one_topic_ || state.topics.contains(in.topic));
+  const std::string leak = is_strict_ ? describe_leak(part, field) : "";
+  const bool is_proven = !leak.empty() || (is_strict_ && !similar.empty()) ||
+                         (has_schema && (!similar.empty() || has_one_topic_ || state.topics.contains(in.topic)));
   if (!is_proven && (state.has_matched || state.is_reported)) return {};
   std::string remedy = "Check the name";
   if (similar.starts_with("after.")) {
     remedy =
         fmt::format("The change events have it as {}, so put ExtractNewRecordState before this transform", similar);
+  } else if (!similar.empty() && is_strict_) {
+    remedy = fmt::format("The records have {}, so write that name", similar);
+  } else if (!leak.empty()) {
+    remedy = leak;
   } else if (!similar.empty()) {
     remedy = fmt::format("The records have {}, and only the exact name of an outermost field matches", similar);
   } else if (state.topics.contains(in.topic)) {

@@ -12,6 +12,7 @@
 #include "data/copy_marks.hpp"
 #include "data/documents.hpp"
 #include "data/envelope.hpp"
+#include "data/inferred_types.hpp"
 #include "data/json.hpp"
 #include "data/logical_types.hpp"
 #include "data/marked_times.hpp"
@@ -307,6 +308,10 @@ result<void> sink_rows::make_deletion(sink_row& row) const {
 void sink_rows::adapt(std::string_view topic, const record_view& raw, sink_row& row, topic_history& history) {
   const bool is_styled = is_wanted_ || has_registry_format(raw, false);
   if (!is_wanted_ && !row.content.value.is_null()) check_first_record(topic, row.content, is_styled, history);
+  // One document's types would decide columns that can't change later.
+  if (keeps_types_ && sink_.needs_decimal_scale && data::is_inferred_schema(row.content.value.type())) {
+    row.content = {.value = to_typed_document(row.content.value.type(), row.content.value)};
+  }
   if (keeps_types_ && has_transforms_ && sink_.style != value_style::unchanged && sink_.style != value_style::bson) {
     mark_converted_times(row.content);
   }

@@ -30,6 +30,15 @@ bool is_bad_record(const error& why) {
   }
 }
 
+error with_size_advice(error why, std::string_view topic) {
+  if (why.code != errc::message_too_large && why.code != errc::record_list_too_large) return why;
+  why.message += fmt::format(
+      ". To send it, raise both producer.override.max.request.size of the connector and max.message.bytes of the "
+      "topic {}",
+      topic);
+  return why;
+}
+
 bool holds_truncation(const abi::record& made) {
   const value& content = value::borrowed(made.content);
   return content.kind() == value_kind::structure && content.type().name().ends_with(".Envelope") &&
@@ -226,7 +235,7 @@ void source_runner::take_report(const client::delivery_report& report) {
   }
   // Its offset, and those behind it, are never safe: a restart reads it again.
   const std::lock_guard held(failure_mutex_);
-  if (!failure_) failure_ = *report.error;
+  if (!failure_) failure_ = with_size_advice(*report.error, report.topic);
   has_failed_ = true;
 }
 
@@ -500,7 +509,7 @@ result<void> source_runner::hand_over(const client::outgoing_record& out, const 
                                out.topic, sent.error().message));
     }
     MOLDAU_TRY(errors_.give_up(stage::produce, "org.apache.kafka.clients.producer.KafkaProducer", {.made = &made},
-                               sent.error()));
+                               with_size_advice(sent.error(), out.topic)));
     env_.say(severity::warning,
              fmt::format("skipped a record that can't be sent to topic {}: {}", out.topic, sent.error().message));
     drop(made);

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "data/copy_marks.hpp"
+#include "data/inferred_types.hpp"
 #include "data/json.hpp"
 #include "data/logical_types.hpp"
 #include "data/padded_decimals.hpp"
@@ -105,6 +106,7 @@ std::string_view type_header_writer::describe(const schema& key, const schema& c
   const auto is_structure = [](const schema& type) { return type && type.type() == schema_type::structure; };
   std::vector<value::entry> parts;
   if (is_structure(content) && !content.name().empty()) parts.emplace_back("name", content.name());
+  if (is_structure(content) && content.parameter(data::inferred_schema_parameter)) parts.emplace_back("inferred", true);
   if (is_structure(key)) parts.emplace_back("key", describe_source_type(key));
   if (is_structure(content)) parts.emplace_back("value", describe_source_type(content));
   if (known_.size() >= known_type_headers_max) known_.clear();
@@ -121,6 +123,9 @@ void type_header_reader::apply(std::string_view header, typed_value& key, typed_
     // A tombstone's header has no name, and its key must equal that of the deletion before it.
     type_pair types{.key = parse_value_type(described["key"], "moldau.Key"),
                     .content = parse_value_type(described["value"], described["name"].text())};
+    if (types.content && described["inferred"] == value(true)) {
+      types.content = types.content.parameter(data::inferred_schema_parameter, "true");
+    }
     found = known_.emplace(header, std::move(types)).first;
   }
   apply_header_type(found->second.key, key);

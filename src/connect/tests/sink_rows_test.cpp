@@ -10,6 +10,7 @@
 #include <string_view>
 #include <utility>
 
+#include "data/inferred_types.hpp"
 #include "data/json.hpp"
 #include "data/marked_times.hpp"
 #include "moldau/connect/decimal.hpp"
@@ -100,6 +101,32 @@ TEST_F(SinkRows, ATruncationStaysWholeForASinkThatAppliesIt) {
   const value other = value::map({{"connector", "postgresql"}, {"table", "other"}});
   pass(value::map({{"op", "c"}, {"source", other}, {"after", value::map({{"id", 1}})}}));
   EXPECT_TRUE(history_.has_several_tables);
+}
+
+TEST_F(SinkRows, ALakeGetsOnlyTheDeclaredTypesOfADocument) {
+  const schema inferred = schema::structure("shop.users")
+                              .parameter(data::inferred_schema_parameter, "true")
+                              .field("score", schema::int32())
+                              .field("visits", schema::int64())
+                              .field("price", schema::decimal(0));
+  const value unwrapped = value::structure(inferred, {5, std::int64_t{3}, value::decimal(as_bytes("\7"), 0)});
+  const value text(R"({"_id":1,"score":5,"visits":{"$numberLong":"3"},"price":{"$numberDecimal":"7"}})");
+  start({.rows = row_need::preferred, .needs_decimal_scale = true}, true, {{"moldau.typed.values", "true"}});
+  for (const value& document : {unwrapped, text}) {
+    pass(document);
+    EXPECT_EQ(last_.kind(), value_kind::map);
+    EXPECT_FALSE(data::is_declared_number(last_["score"]));
+    EXPECT_TRUE(data::is_declared_number(last_["visits"]));
+    EXPECT_TRUE(data::is_declared_number(last_["price"]));
+  }
+  start({.rows = row_need::preferred,
+         .style = value_style::parquet,
+         .deletions = deletion_form::marked_row,
+         .needs_decimal_scale = true},
+        true, {{"moldau.typed.values", "true"}});
+  pass(unwrapped);
+  EXPECT_EQ(pass(value()), R"({"id":7} {"id":7,"__deleted":true})");
+  EXPECT_EQ(last_.kind(), value_kind::map);
 }
 
 TEST_F(SinkRows, ADeletionArrivesOnceOrIsRefused) {

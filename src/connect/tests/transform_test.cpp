@@ -7,6 +7,8 @@
 #include "connect/plugins.hpp"
 #include "connect/tasks/chain.hpp"
 #include "data/java_text.hpp"
+#include "data/json.hpp"
+#include "data/logical_types.hpp"
 #include "moldau/connect/decimal.hpp"
 #include "moldau/connect/drop.hpp"
 #include "moldau/connect/plugin.hpp"
@@ -229,6 +231,104 @@ TEST(TransformChain, WarnsOnceOfATimeThatIsReadLeniently) {
     const std::string got = warnings_of("TimestampConverter$Value",
                                         {{"field", "v"}, {"target.type", "Timestamp"}, {"format", format}}, given);
     EXPECT_TRUE(expected.empty() ? got.empty() : got.contains(expected)) << format << ": " << got;
+  }
+}
+
+/// The readable JSON that one transform makes with the edition's settings, or its error.
+std::string with_edition(const std::string& type, const properties& with, const value& given) {
+  properties config = {{"transforms", "a"},
+                       {"transforms.a.type", "org.apache.kafka.connect.transforms." + type + "$Value"},
+                       {"moldau.typed.values", "true"},
+                       {"moldau.strict.masks", "true"}};
+  for (const auto& [name, text] : with) config["transforms.a." + name] = text;
+  auto chain = transform_chain::make(stock(), config);
+  if (!chain) return "error: " + chain.error().message;
+  warning_lines log;
+  environment env;
+  env.now = [] { return executor::time_point(); };
+  env.wall_ms = [] { return std::int64_t{0}; };
+  env.log = base::logger(log, "connect");
+  env.hide_secrets = [](std::string line) { return line; };
+  task_status status(env);
+  error_handler errors(env, status);
+  const auto out = chain->apply({.topic = "t", .value_schema = given.type(), .value = given}, errors, {});
+  if (!out) return "error: " + out.error().message;
+  return data::to_json(data::to_readable((*out)->value_schema, (*out)->value));
+}
+
+/// `expected` is the field's JSON, or a part of the error.
+void expect_field(const std::string& got, const std::string& expected) {
+  EXPECT_TRUE(got.starts_with("error: ") ? expected.contains(' ') && got.contains(expected)
+                                         : got == R"({"v":)" + expected + "}")
+      << got << " instead of " << expected;
+}
+
+TEST(TransformsOfTheEdition, CastGivesTheRightValueOrRefusesTheRecord) {
+  const std::tuple<value, std::string, std::string> cases[] = {{"Y", "boolean", "true"},
+                                                               {"n", "boolean", "false"},
+                                                               {"1", "boolean", "true"},
+                                                               {0.5, "boolean", "true"},
+                                                               {0, "boolean", "false"},
+                                                               {"maybe", "boolean", "isn't a boolean"},
+                                                               {19.99, "int32", "would change"},
+                                                               {20.0, "int32", "20"},
+                                                               {"007", "int32", "7"},
+                                                               {"19.99", "float64", "19.99"},
+                                                               {"9007199254740993", "float64", "would change"}};
+  for (const auto& [given, type, expected] : cases) {
+    expect_field(with_edition("Cast", {{"spec", "v:" + type}}, value::map({{"v", given}})), expected);
+  }
+}
+
+TEST(TransformsOfTheEdition, TimestampConverterKeepsFractionsAndRefusesImpossibleTimes) {
+  const std::tuple<std::string, std::string, std::string, std::string> cases[] = {
+      {"2024-05-01 10:00:00.123456", "yyyy-MM-dd HH:mm:ss.SSSSSS", "Timestamp", R"("2024-05-01T10:00:00.123456")"},
+      {"1969-05-01 10:00:00.5", "yyyy-MM-dd HH:mm:ss.SSSSSS", "Timestamp", R"("1969-05-01T10:00:00.500")"},
+      {"2024-05-01 10:00:00.0001+02", "yyyy-MM-dd HH:mm:ss.SSSSX", "Timestamp", R"("2024-05-01T08:00:00.000100Z")"},
+      {"10:00:00.123456", "HH:mm:ss.SSSSSS", "Time", R"("10:00:00.123456")"},
+      {"10:00:00.123456", "HH:mm:ss.SSSSSS", "string", R"("10:00:00.123456")"},
+      {"00:00:01.5Z", "HH:mm:ss.SSS", "unix", "1500"},
+      {"10:00:00.123456", "HH:mm:ss.SSS", "Timestamp", "one S for each"},
+      {"2024-02-30", "yyyy-MM-dd", "Date", "out of range"},
+      {"13/02/24", "dd/MM/yyyy", "Date", "two digits"},
+      {"2024-02-01 10:30+02", "yyyy-MM-dd HH:mm", "Timestamp", "after the end"},
+      {"2024-02-01", "YYYY-MM-dd", "Date", "year of the week"}};
+  const schema row = schema::structure().field("v", schema::string());
+  for (const auto& [given, format, target, expected] : cases) {
+    const properties with = {{"field", "v"}, {"target.type", target}, {"format", format}};
+    expect_field(with_edition("TimestampConverter", with, value::map({{"v", given}})), expected);
+    expect_field(with_edition("TimestampConverter", with, value::structure(row, {given})), expected);
+  }
+  const schema captured = schema::structure().field("v", schema::int64().named("io.debezium.time.MicroTimestamp"));
+  expect_field(with_edition("TimestampConverter", {{"field", "v"}, {"target.type", "Timestamp"}},
+                            value::structure(captured, {std::int64_t{1'000'001}})),
+               R"("1970-01-01T00:00:01.000001")");
+}
+
+TEST(TransformsOfTheEdition, MasksReachNestedFields) {
+  const value document = data::parse_json(R"({"c":{"ssn":"S","n":1},"l":[{"ssn":"S"},{}]})").value();
+  EXPECT_EQ(with_edition("MaskField", {{"fields", "c.ssn,l.ssn,absent"}}, document),
+            R"({"c":{"ssn":"","n":1},"l":[{"ssn":""},{}]})");
+  EXPECT_EQ(with_edition("ReplaceField", {{"exclude", "c.ssn,l.ssn"}}, document), R"({"c":{"n":1},"l":[{},{}]})");
+  EXPECT_EQ(with_edition("MaskField", {{"fields", "customer.name"}}, ordered().value),
+            R"({"id":300,"note":"n","customer":{"name":""}})");
+  EXPECT_EQ(with_edition("ReplaceField", {{"exclude", "customer.name"}}, ordered().value),
+            R"({"id":300,"note":"n","customer":{}})");
+}
+
+TEST(TransformsOfTheEdition, AMaskThatMissesAFieldOfTheRecordFailsTheTask) {
+  const std::tuple<std::string, std::string, std::string> cases[] = {
+      {R"({"Email":"S"})", "email", "have Email"},
+      {R"({"c":{"ssn":"S"}})", "ssn", "have c.ssn"},
+      {R"({"c":{"SSN":"S"}})", "c.ssn", "another case"},
+      {R"({"c":"{\"ssn\":1}"})", "c.ssn", "inside a text"},
+      {R"({"op":"u","source":{"connector":"postgresql"},"before":{"ssn":"S"},"after":{"ssn":"S"}})", "after.ssn",
+       "ExtractNewRecordState before"},
+      {R"({"op":"c","source":{"connector":"mongodb"},"after":"{\"ssn\":1}"})", "ssn",
+       "ExtractNewDocumentState before"}};
+  for (const auto& [given, name, expected] : cases) {
+    expect_field(with_edition("MaskField", {{"fields", name}}, data::parse_json(given).value()), expected);
+    expect_field(with_edition("ReplaceField", {{"exclude", name}}, data::parse_json(given).value()), expected);
   }
 }
 

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <tuple>
 
+#include "connect/transforms/nested_fields.hpp"
 #include "connect/transforms/unavailable.hpp"
 #include "data/copy_marks.hpp"
 #include "data/field_path.hpp"
@@ -84,8 +85,21 @@ result<void> replace_field::configure(const settings& with) {
     }
     renames_[one.substr(0, colon)] = one.substr(colon + 1);
   }
+  for (const std::string& name : excluded_) {
+    if (name.contains('.') && with.flag(data::opt_in::strict_masks)) nested_.try_emplace(name);
+  }
   replaces_null_ = with.flag("replace.null.with.default");
   return {};
+}
+result<typed_value> replace_field::remove_nested(typed_value part) {
+  for (auto& [path, schemas] : nested_) {
+    if (part.schema) {
+      const auto make_schema = [&] { return remove_at_path(part.schema, path).parts(); };
+      MOLDAU_TRY_ASSIGN(part.schema, schemas.get(part.schema, make_schema));
+    }
+    part.value = remove_at_path(part.schema, part.value, path);
+  }
+  return part;
 }
 bool replace_field::keeps(std::string_view name) const {
   return !excluded_.contains(name) && (included_.empty() || included_.contains(name));
@@ -97,6 +111,7 @@ std::string replace_field::renamed(std::string_view name) const {
 result<typed_value> replace_field::change(typed_value part, record&) {
   if (part.value.is_null()) return part;
   MOLDAU_TRY(need_fields(part));
+  MOLDAU_TRY_ASSIGN(part, remove_nested(std::move(part)));
   if (!part.schema) {
     std::vector<value::entry> entries;
     for (std::size_t i = 0; i < part.value.map_size(); ++i) {
@@ -333,6 +348,7 @@ config_definition mask_field::definition() {
 result<void> mask_field::configure(const settings& with) {
   for (std::string& one : with.list("fields")) fields_.insert(std::move(one));
   replacement_ = with.text("replacement");
+  follows_paths_ = with.flag(data::opt_in::strict_masks);
   drops_text_types_ = with.flag(data::opt_in::typed_values);
   replaces_null_ = with.flag("replace.null.with.default");
   return {};
@@ -389,8 +405,20 @@ result<value> mask_field::masked(const value& what) const {
   }
   return bad_data("Cannot mask value of this type");
 }
+result<value> mask_field::mask_paths(value whole) const {
+  for (const std::string& path : fields_) {
+    if (whole.type() && !path.contains('.')) continue;
+    const auto mask = [&](const value& one) { return name_masked_field(masked(one), path); };
+    MOLDAU_TRY_ASSIGN(whole, replace_at_path(whole, path, mask));
+  }
+  return whole;
+}
 result<typed_value> mask_field::change(typed_value part, record&) {
   MOLDAU_TRY(need_fields(part));
+  if (follows_paths_) {
+    MOLDAU_TRY_ASSIGN(part.value, mask_paths(part.value));
+    if (!part.schema) return part;
+  }
   if (!part.schema) {
     std::vector<value::entry> entries = entries_of(part.value);
     for (const std::string& name : fields_) {

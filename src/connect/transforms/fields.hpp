@@ -23,7 +23,10 @@ class replace_field : public part_transform, public field_protection {
  private:
   [[nodiscard]] bool keeps(std::string_view name) const;
   [[nodiscard]] std::string renamed(std::string_view name) const;
+  [[nodiscard]] result<typed_value> remove_nested(typed_value part);
 
+  /// The excluded paths, each with the schemas that lack its field.
+  std::map<std::string, schema_memory> nested_;
   std::set<std::string, std::less<>> excluded_;
   std::set<std::string, std::less<>> included_;
   std::map<std::string, std::string, std::less<>> renames_;
@@ -115,12 +118,15 @@ class mask_field : public part_transform, public field_protection {
 
  private:
   [[nodiscard]] result<value> masked(const value& what) const;
+  [[nodiscard]] result<value> mask_paths(value whole) const;
 
   std::set<std::string, std::less<>> fields_;
   std::string replacement_;
   bool replaces_null_ = true;
   /// A masked text is no longer a UUID, an address or JSON, so its schema must not say so.
   bool drops_text_types_ = false;
+  /// Dots lead into nested fields, and a map doesn't gain the fields that it lacks.
+  bool follows_paths_ = false;
   schema_memory schemas_;
 };
 

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <array>
 #include <chrono>
 #include <cmath>
@@ -11,6 +12,7 @@
 #include "connect/data/date_format.hpp"
 #include "connect/data/guess.hpp"
 #include "data/calendar.hpp"
+#include "data/inferred_types.hpp"
 #include "data/marked_times.hpp"
 #include "data/numbers.hpp"
 #include "data/opt_in_settings.hpp"
@@ -36,7 +38,14 @@ std::optional<schema_type> parse_cast_type(std::string_view text) {
   return std::nullopt;
 }
 
-result<value> cast_value(const value& from, schema_type to) {
+result<value> parse_boolean(std::string_view text) {
+  const auto is_text = [&](std::string_view word) { return detail::equals_without_case(detail::trim(text), word); };
+  if (std::ranges::any_of(std::array{"true", "t", "yes", "y", "on", "1"}, is_text)) return value(true);
+  if (std::ranges::any_of(std::array{"false", "f", "no", "n", "off", "0"}, is_text)) return value(false);
+  return bad_data(fmt::format("'{}' isn't a boolean, such as true, yes, Y or 1", text.substr(0, 100)));
+}
+
+result<value> cast_value(const value& from, schema_type to, bool is_exact) {
   if (from.is_null()) return from;
   const value_kind kind = from.kind();
   if (kind == value_kind::array || kind == value_kind::map || kind == value_kind::structure) {
@@ -46,6 +55,8 @@ result<value> cast_value(const value& from, schema_type to) {
   if (kind == value_kind::bytes) return bad_data("Cast transformation does not support casting bytes to numbers");
   const bool is_text = kind == value_kind::string;
   if (to == schema_type::boolean) {
+    if (is_exact && is_text) return parse_boolean(from.text());
+    if (is_exact && (kind == value_kind::decimal ? data::has_fraction(from) : from.number() != 0)) return value(true);
     if (is_text) return value(detail::equals_without_case(from.text(), "true"));
     return value(!data::is_below_one(from));
   }
@@ -86,12 +97,24 @@ std::string_view cast_surprise(const value& from, const value& to) {
   return given == static_cast<long double>(to.number()) || given == written_number(to) ? "" : "a number was rounded";
 }
 
+/// Errors: a cast that has made another number. A fraction's nearest float is the point of a cast, and passes.
+result<void> check_exact_cast(const value& from, const value& to) {
+  const bool is_floating = to.kind() == value_kind::float32 || to.kind() == value_kind::float64;
+  if (to.kind() == value_kind::boolean || cast_surprise(from, to).empty()) return {};
+  const long double given = written_number(from);
+  if (given == static_cast<long double>(to.number()) || (is_floating && given != std::trunc(given))) return {};
+  if (!is_floating && from.kind() == value_kind::string) return {};
+  return bad_data(
+      fmt::format("Cast would change {} to {}. Choose a type that holds it, or round it with the SQL transform",
+                  plain_text(from), plain_text(to)));
+}
+
 /// `parts` with the type `to`, and with the optionality and the default of `from`.
-result<schema_parts> cast_schema(const schema& from, schema_type to, schema_parts parts) {
+result<schema_parts> cast_schema(const schema& from, schema_type to, schema_parts parts, bool is_exact) {
   parts.type = to;
   parts.is_optional = from.is_optional();
   if (const auto instead = from.default_value()) {
-    MOLDAU_TRY_ASSIGN(parts.default_value, cast_value(*instead, to));
+    MOLDAU_TRY_ASSIGN(parts.default_value, cast_value(*instead, to, is_exact));
   }
   return parts;
 }
@@ -145,9 +168,13 @@ value cast::prepare(const schema& type, const value& from, schema_type to) const
   return is_decimal || to == schema_type::string ? data::to_readable(type, from) : from;
 }
 result<value> cast::cast_field(std::string_view name, const value& from, schema_type to) {
-  result<value> out = cast_value(from, to);
+  result<value> out = cast_value(from, to, keeps_types_);
+  if (out && keeps_types_) {
+    const result<void> checked = check_exact_cast(from, *out);
+    out = checked ? result<value>(data::declare_number(*out)) : std::unexpected(checked.error());
+  }
   if (out) {
-    warn_once(name, cast_surprise(from, *out));
+    if (!keeps_types_ || to != schema_type::boolean) warn_once(name, cast_surprise(from, *out));
   } else if (!name.empty()) {
     out.error().message += fmt::format(", in the field '{}'", name);
     if (from == value(""))
@@ -163,7 +190,7 @@ result<typed_value> cast::change(typed_value part, record&) {
     const auto make_schema = [&] {
       // A logical type's name would no longer be true.
       const bool is_logical = data::kind_of(part.schema) != static_cast<value_kind>(part.schema.type());
-      return cast_schema(part.schema, *whole_, is_logical ? schema_parts() : basics_of(part.schema));
+      return cast_schema(part.schema, *whole_, is_logical ? schema_parts() : basics_of(part.schema), keeps_types_);
     };
     MOLDAU_TRY_ASSIGN(schema type, schemas_.get(part.schema, make_schema));
     return typed_value{std::move(type), std::move(changed)};
@@ -183,7 +210,7 @@ result<typed_value> cast::change(typed_value part, record&) {
     for (auto& [name, field] : parts.fields) {
       const auto wanted = fields_.find(name);
       if (wanted == fields_.end()) continue;
-      MOLDAU_TRY_ASSIGN(const schema_parts changed, cast_schema(field, wanted->second, {}));
+      MOLDAU_TRY_ASSIGN(const schema_parts changed, cast_schema(field, wanted->second, {}, keeps_types_));
       field = schema(changed);
     }
     return parts;
@@ -225,28 +252,77 @@ result<void> timestamp_converter::configure(const settings& with) {
                 "TimestampConverter requires format option to be specified when using string "
                 "timestamps");
   }
-  warn_once(field_, format_.pattern_surprise());
+  keeps_types_ = with.flag(data::opt_in::typed_values);
+  const std::string_view mistake = format_.pattern_surprise(keeps_types_);
+  if (keeps_types_ && !mistake.empty()) return fail(errc::invalid_argument, std::string(mistake));
+  warn_once(field_, mistake);
   configured_at_ms_ = std::chrono::system_clock::now().time_since_epoch() / std::chrono::milliseconds(1);
   const std::string_view precision = with.text("unix.precision");
   units_ = precision == "seconds"        ? -1000
            : precision == "microseconds" ? 1000
            : precision == "nanoseconds"  ? 1'000'000
                                          : 1;
-  keeps_types_ = with.flag(data::opt_in::typed_values);
   replaces_null_ = with.flag("replace.null.with.default");
   return {};
 }
-result<std::int64_t> timestamp_converter::to_ms(const schema& type, const value& from) {
-  const data::logical_type logical = data::logical_type_of(type ? type : data::marked_time_type(from));
-  if (keeps_types_ && logical.kind >= data::logical_kind::date && logical.kind <= data::logical_kind::instant) {
+result<date_format::precise_time> timestamp_converter::to_precise_time(const schema& type, const value& from) {
+  const data::logical_type logical = data::logical_type_of(type);
+  if (logical.kind >= data::logical_kind::date && logical.kind <= data::logical_kind::instant) {
     MOLDAU_TRY_ASSIGN(data::exact_time time, data::read_time(logical, from));
-    const std::int32_t lost_ns = time.nanoseconds % 1'000'000;
-    if (lost_ns != 0 && target_ != "Date") warn_once(field_, "a time lost its digits below a millisecond");
-    time.nanoseconds -= lost_ns;
+    const std::int32_t finer_ns = time.nanoseconds % 1'000'000;
+    time.nanoseconds -= finer_ns;
     const std::optional<std::int64_t> ms = time.count(3);
     if (!ms) return bad_data("TimestampConverter can't convert an infinite time");
-    return *ms;
+    return precise_time{*ms, finer_ns};
   }
+  if (from.kind() == value_kind::string && !format_.empty()) {
+    return format_.parse_exactly(from.text(), configured_at_ms_, target_ == "Date");
+  }
+  MOLDAU_TRY_ASSIGN(const std::int64_t ms, to_ms(from));
+  if (from.kind() != value_kind::int64 || units_ <= 1) return precise_time{ms};
+  return precise_time{data::floor_div(from.integer(), units_),
+                      static_cast<std::int32_t>(data::floor_mod(from.integer(), units_) * (1'000'000 / units_))};
+}
+schema timestamp_converter::finer_schema(const schema& given) const {
+  using enum data::logical_kind;
+  if (!keeps_types_ || (target_ != "Timestamp" && target_ != "Time")) return {};
+  const data::logical_type logical = data::logical_type_of(given);
+  const bool is_text = logical.kind == none && given.type() == schema_type::string;
+  const int unix_digits = units_ == 1000 ? 6 : units_ > 1000 ? 9 : 3;
+  const int digits = is_text ? format_.fraction_digits() : logical.kind == none ? unix_digits : logical.fraction_digits;
+  if (digits <= 3) return {};
+  if (target_ == "Timestamp" && (logical.kind == instant || (is_text && format_.has_zone()))) {
+    return schema::string().named("io.debezium.time.ZonedTimestamp");
+  }
+  // 64 bits of nanoseconds end in 2262, and databases write only microseconds as text.
+  const bool has_ns = digits > 6 && (is_text || given.type() != schema_type::string);
+  return schema::int64().named(fmt::format("io.debezium.time.{}{}", has_ns ? "Nano" : "Micro", target_));
+}
+result<value> timestamp_converter::convert_exactly(const schema& type, const value& from) {
+  const schema& known = type ? type : data::marked_time_type(from);
+  MOLDAU_TRY_ASSIGN(precise_time time, to_precise_time(known, from));
+  if (target_ == "string") return value(format_.format_exactly(time));
+  const schema finer = finer_schema(known                               ? known
+                                    : from.kind() == value_kind::string ? schema::string()
+                                                                        : schema::int64());
+  if (target_ == "Date" || (target_ == "unix" && units_ <= 1) || (!finer && time.ns == 0)) return from_ms(time.ms);
+  if (target_ == "Time") time.ms = data::floor_mod(time.ms, data::ms_per_day);
+  const data::exact_time exact{data::floor_div(time.ms, 1000),
+                               static_cast<std::int32_t>(data::floor_mod(time.ms, 1000) * 1'000'000 + time.ns)};
+  if (target_ == "unix") {
+    MOLDAU_TRY_ASSIGN(const value count, from_ms(time.ms));
+    return value(count.integer() + time.ns / (1'000'000 / units_));
+  }
+  if (!finer) return bad_data("The time has more digits after its seconds than the format. Write one S for each");
+  const data::logical_type logical = data::logical_type_of(finer);
+  if (!type || finer.type() == schema_type::string) {
+    return data::mark_time(logical.kind, value(data::time_text(logical.kind, exact)));
+  }
+  const std::optional<std::int64_t> count = exact.count(logical.fraction_digits);
+  if (!count) return bad_data("The time has more digits after its seconds than the format, or is out of range");
+  return value(*count);
+}
+result<std::int64_t> timestamp_converter::to_ms(const value& from) {
   switch (from.kind()) {
     case value_kind::date:
       return from.integer() * data::ms_per_day;
@@ -260,7 +336,7 @@ result<std::int64_t> timestamp_converter::to_ms(const schema& type, const value&
           !doubt.empty() && target_ != "Time" && from.integer() >= data::ms_per_day) {
         warn_of_unlikely_time("the " + doubt +
                               ". Set unix.precision to its unit: seconds, milliseconds, microseconds or nanoseconds");
-      } else if (units_ > 1 && from.integer() % units_ != 0 && target_ != "Date") {
+      } else if (units_ > 1 && from.integer() % units_ != 0 && target_ != "Date" && !keeps_types_) {
         warn_once(field_, "a time lost its digits below a millisecond");
       }
       return units_ < 0 ? scaled_time(from.integer(), -units_) : from.integer() / units_;
@@ -290,18 +366,22 @@ result<value> timestamp_converter::from_ms(std::int64_t ms) const {
 }
 result<value> timestamp_converter::converted(const schema& type, const value& from) {
   if (from.is_null()) return from;
-  const result<std::int64_t> ms = to_ms(type, from);
-  result<value> out = ms ? from_ms(*ms) : std::unexpected(ms.error());
+  const auto convert_as_kafka = [&]() -> result<value> {
+    MOLDAU_TRY_ASSIGN(const std::int64_t ms, to_ms(from));
+    return from_ms(ms);
+  };
+  result<value> out = keeps_types_ ? convert_exactly(type, from) : convert_as_kafka();
   if (!out && !field_.empty()) out.error().message += fmt::format(", in the field '{}'", field_);
   return out;
 }
-schema timestamp_converter::target_schema(bool is_optional) const {
+schema timestamp_converter::target_schema(const schema& given) const {
+  if (const schema finer = finer_schema(given)) return finer.optional(given.is_optional());
   const schema plain = target_ == "string"      ? schema::string()
                        : target_ == "Date"      ? schema::date()
                        : target_ == "Time"      ? schema::time()
                        : target_ == "Timestamp" ? schema::timestamp()
                                                 : schema::int64();
-  return plain.optional(is_optional);
+  return plain.optional(given.is_optional());
 }
 result<value> timestamp_converter::converted_structure(const value& from, const schema& type) {
   if (from.is_null()) return from;
@@ -320,7 +400,7 @@ result<typed_value> timestamp_converter::change(typed_value part, record&) {
   if (field_.empty()) {
     MOLDAU_TRY_ASSIGN(part.value, converted(part.schema, part.value));
     if (!part.schema) return part;
-    const auto make_schema = [&] { return target_schema(part.schema.is_optional()).parts(); };
+    const auto make_schema = [&] { return target_schema(part.schema).parts(); };
     MOLDAU_TRY_ASSIGN(part.schema, schemas_.get(part.schema, make_schema));
     return part;
   }
@@ -335,7 +415,7 @@ result<typed_value> timestamp_converter::change(typed_value part, record&) {
   const auto make_schema = [&]() -> result<schema_parts> {
     schema_parts parts = part.schema.parts();
     for (auto& [name, field] : parts.fields) {
-      if (name == field_) field = target_schema(field.is_optional());
+      if (name == field_) field = target_schema(field);
     }
     if (const auto instead = std::exchange(parts.default_value, std::nullopt)) {
       MOLDAU_TRY_ASSIGN(parts.default_value, converted_structure(*instead, schema(parts)));

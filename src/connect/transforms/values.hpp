@@ -38,12 +38,19 @@ class timestamp_converter : public part_transform, public surprise_warnings {
   result<typed_value> change(typed_value part, record& whole) override;
 
  private:
-  [[nodiscard]] result<std::int64_t> to_ms(const schema& type, const value& from);
+  using precise_time = date_format::precise_time;
+
+  [[nodiscard]] result<std::int64_t> to_ms(const value& from);
+  /// These three are for `keeps_types_`, with which a time keeps its digits below a millisecond.
+  [[nodiscard]] result<precise_time> to_precise_time(const schema& type, const value& from);
+  [[nodiscard]] result<value> convert_exactly(const schema& type, const value& from);
+  /// None if Connect's own type holds all values of the type `given`.
+  [[nodiscard]] schema finer_schema(const schema& given) const;
   [[nodiscard]] result<value> converted_structure(const value& from, const schema& type);
   [[nodiscard]] result<value> from_ms(std::int64_t ms) const;
   /// `type` may be none.
   [[nodiscard]] result<value> converted(const schema& type, const value& from);
-  [[nodiscard]] schema target_schema(bool is_optional) const;
+  [[nodiscard]] schema target_schema(const schema& given) const;
 
   std::string field_;
   std::string target_;

@@ -25,6 +25,15 @@ class Copies(PipelineTest):
         return self.postgres.run(f"SELECT attname, format_type(atttypid, atttypmod) FROM pg_attribute WHERE attrelid = "
                                  f"'{table}'::regclass AND attnum > 0 ORDER BY 1", database).splitlines()
 
+    def test_a_name_that_avro_forbids_arrives_unchanged(self):
+        avro = {f"{part}.converter": "AvroConverter" for part in ("key", "value")} | {
+            f"{part}.converter.schema.registry.url": self.registry for part in ("key", "value")}
+        topic = self.capture("spaced", 'id int PRIMARY KEY, "Order Date" date, "1st" text', "(1, '2024-02-29', 'a')", avro)
+        self.create("spaced", self.postgres_sink(topic, "spaced") | UPSERTS | avro)
+        self.until("the row arrives", lambda: self.ids("spaced") == [1])
+        self.assertEqual(self.postgres_rows("spaced"), self.postgres_rows("spaced", "shop"))
+        self.assertEqual(self.full_types("spaced", "copies"), self.full_types("spaced", "shop"))
+
     def test_a_copy_follows_wider_integers(self):
         topic = self.capture("wide", "id int PRIMARY KEY, n int DEFAULT 3, d int", "(1, 1, 1)")
         self.create("wide", self.postgres_sink(topic, "wide") | UPSERTS)

@@ -11,6 +11,7 @@
 #include "schema/formats/exact_values.hpp"
 #include "schema/formats/formats.hpp"
 #include "schema/formats/text_budget.hpp"
+#include "schema/original_names.hpp"
 
 namespace moldau::schema::avro {
 
@@ -291,7 +292,12 @@ class connect_planner {
     for (const field& each : has_entries ? of.items->fields : of.fields) {
       const value* const given = has_entries || !each.default_json ? nullptr : &*each.default_json;
       MOLDAU_TRY_ASSIGN(to.children.emplace_back(), plan(*each.type, false, given));
-      if (!has_entries) parts.fields.emplace_back(each.name.text(), to.children.back().shape);
+      if (has_entries) continue;
+      const connect::schema& shape = to.children.back().shape;
+      const auto original = shape.parameter(original_name_parameter);
+      // A transform may have renamed the field since.
+      const bool is_scrubbed = original && scrubbed_name(*original) == each.name.text();
+      parts.fields.emplace_back(is_scrubbed ? *original : each.name.text(), shape);
     }
     if (of.kind == kind::record) parts.type = schema_type::structure;
     if (of.items == nullptr) return {};
