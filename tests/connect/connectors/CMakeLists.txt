@@ -12,6 +12,8 @@ moldau_test(connectors.guide ${pipelines} UNITTEST test_guide)
 moldau_test(connectors.whole_copy ${pipelines} UNITTEST test_whole_copy.WholeCopy)
 moldau_test(connectors.whole_copy_pairs KIND interop UNITTEST test_whole_copy.EveryPair test_whole_copy.ToLakes
             NEEDS sql_engine parquet PACKAGES test_databases test_java TIMEOUT 900 ${common})
+moldau_test(connectors.edition_lakes KIND interop UNITTEST test_edition_lakes
+            NEEDS parquet PACKAGES test_databases test_java TIMEOUT 600 ${common})
 # It downloads chDB, which is large.
 moldau_test(connectors.clickhouse KIND interop UNITTEST test_clickhouse ${common}
             ENVIRONMENT MOLDAU_CLICKHOUSE_TESTS=$<TARGET_FILE:clickhouse_connector_tests>)
