@@ -285,8 +285,8 @@ class ClickHouse(Target):
     def settings(self, topic):
         self.key = "_id" if self.name in self.test.mongodb.client.shop.list_collection_names() else "id"
         self.test.clickhouse.query(
-            f"CREATE TABLE {self.name} ({self.key} String, {', '.join(map(self.definition, self.columns))}, _version UInt64, "
-            f"__deleted UInt8) ENGINE = ReplacingMergeTree(_version, __deleted) ORDER BY {self.key}")
+            f"CREATE TABLE {self.name} ({self.key} String, {', '.join(map(self.definition, self.columns))}, "
+            f"_version UInt64, __deleted UInt8) ENGINE = ReplacingMergeTree(_version, __deleted) ORDER BY {self.key}")
         return {"connector.class": "com.clickhouse.kafka.connect.ClickHouseSinkConnector", "hostname": "127.0.0.1",
                 "port": self.test.clickhouse.port, "password": clickhouse.PASSWORD, "topics": topic,
                 "topic2TableMap": f"{topic}={self.name}"}

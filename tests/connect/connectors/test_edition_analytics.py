@@ -34,7 +34,8 @@ class ClickHouseChanges(PipelineTest):
         self.start_sink(topic, "customers")
         others = {"plain": (") ENGINE = MergeTree ORDER BY id", "no column to mark them"),
                   "named": (", is_deleted UInt8) ENGINE = ReplacingMergeTree ORDER BY (id, name)", "ORDER BY"),
-                  "versioned": (", is_deleted UInt8) ENGINE = ReplacingMergeTree(id2, is_deleted) ORDER BY id", "column id2")}
+                  "versioned": (", is_deleted UInt8) ENGINE = ReplacingMergeTree(id2, is_deleted) ORDER BY id",
+                                "column id2")}
         for table, (rest, _) in others.items():
             self.server.query(f"CREATE TABLE {table} (id Int32, name String, id2 UInt32 DEFAULT 0{rest}")
             self.start_sink(topic, table)
@@ -85,7 +86,8 @@ class SearchMappings(PipelineTest):
 
     def count(self, index, query):
         call(self.server.url, "POST", f"/{index}/_refresh")
-        return call(self.server.url, "POST", f"/{index}/_count", {"query": {"query_string": {"query": query}}}).json.get("count")
+        body = {"query": {"query_string": {"query": query}}}
+        return call(self.server.url, "POST", f"/{index}/_count", body).json.get("count")
 
     def test_documents_without_a_schema_are_found_by_their_later_values(self):
         self.copy("events", '{"p":5,"user_id":1,"n":1,"day":"2024-01-01","in":[{"a.b":1}]}',
