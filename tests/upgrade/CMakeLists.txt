@@ -13,3 +13,5 @@ moldau_test(upgrade.linked_programs PYTHON run.py test_upgrade LinkedPrograms ${
 moldau_test(upgrade.linked_programs_of_0ebcaebb PYTHON run.py test_upgrade LinkedPrograms ${common} MOLDAU_RELEASE=0ebcaebb)
 moldau_test(upgrade.linked_programs_of_47a3b7bb PYTHON run.py test_upgrade LinkedPrograms ${common} MOLDAU_RELEASE=47a3b7bb)
 moldau_test(upgrade.linked_programs_of_793025f8 PYTHON run.py test_upgrade LinkedPrograms ${common} MOLDAU_RELEASE=793025f8)
+moldau_test(upgrade.connect_bytes UNITTEST test_released_bytes WORKING_DIRECTORY ${PROJECT_SOURCE_DIR}/tests/connect/connectors
+            ${common} MOLDAU_RELEASE=8bb30d81 MOLDAU_CONNECTORS=${CMAKE_BINARY_DIR}/lib/connectors)
