@@ -47,6 +47,17 @@ bool is_duration(const schema& type) {
   return data::logical_type_of(type).kind == data::logical_kind::duration;
 }
 
+/// The server would refuse such a text without naming the column.
+bool is_no_number(const value& given, const column& into) {
+  if (given.text().empty() || into.declared == "money" || into.declared.starts_with("year") || into.dimensions > 0) {
+    return false;
+  }
+  std::string_view word = connect::detail::trim(given.text());
+  if (word.starts_with('-') || word.starts_with('+')) word.remove_prefix(1);
+  const auto is = [&](std::string_view known) { return connect::detail::equals_without_case(word, known); };
+  return !number_text(given) && !is("nan") && !is("inf") && !is("infinity") && !is("true") && !is("false");
+}
+
 /// The parameter that stores a field's value in that column.
 result<value> column_parameter(const database& to, value given, const layout_field& field, const column& into,
                                const sink_options& options) {
@@ -84,6 +95,10 @@ result<value> column_parameter(const database& to, value given, const layout_fie
     return refuse_value(
         into,
         "the leading zeros, plus sign or spaces of this text; change the column's type, or set allow.rounding=true");
+  }
+  if (options.keeps_types && is_number_column && refuses_empty_text(to, into) && is_no_number(given, into)) {
+    return refuse_value(into,
+                        "a text that is no number; change the column's type to text, or set errors.tolerance=all");
   }
   result<value> fitted = to.fit(given, into, options.may_round);
   const bool is_empty_text = given.kind() == value_kind::string && given.text().empty();

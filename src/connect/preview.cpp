@@ -78,6 +78,7 @@ class source_preview {
   result<std::size_t> run() {
     MOLDAU_TRY(errors_.start());
     MOLDAU_TRY_ASSIGN(chain_, transform_chain::make(*env_.known, env_.config));
+    chain_->defer_unmatched_fields();
     MOLDAU_TRY_ASSIGN(key_, make_converter(env_, "key.converter"));
     MOLDAU_TRY_ASSIGN(value_, make_converter(env_, "value.converter"));
     for (const named_converter* each : {&key_, &value_}) {
@@ -90,6 +91,7 @@ class source_preview {
     result<void> done = connector->start(env_.config, host);
     if (done) done = run_task(*connector, *task, host);
     connector->stop();
+    chain_->report_unmatched_fields(status_);
     MOLDAU_TRY(done);
     return shown_;
   }

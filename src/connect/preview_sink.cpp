@@ -110,6 +110,7 @@ class sink_preview {
   }
 
   result<void> read() {
+    pipeline_.transforms().defer_unmatched_fields();
     while (!is_done() && !ends_.empty()) {
       const auto got = consumer_->poll(preview_poll_time).get();
       if (!got) return give_up("warning: the topics can't be read: " + got.error().message);
@@ -123,6 +124,7 @@ class sink_preview {
         return consumer_->position(one.first).get().value_or(offset(-1)) >= one.second;
       });
     }
+    pipeline_.transforms().report_unmatched_fields(status_);
     if (const std::int64_t skipped = env_.counts->skipped; skipped > 0) {
       to_.remark(fmt::format("warning: errors.tolerance=all would skip {} of these records", skipped));
     } else if (passed_ == 0 && !ends_.empty() && env_.wishes->is_stopping()) {

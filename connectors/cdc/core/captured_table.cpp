@@ -232,11 +232,6 @@ bool captured_table::replace_non_finite(std::span<value> row, std::size_t column
   if (!setup_.options.tolerates_non_finite || is_key(column)) return false;
   constexpr std::string_view how =
       "holds NaN or an infinity, which is sent as null. decimal.handling.mode=string keeps it";
-  // A preview prints notes as warnings.
-  if (setup_.note != nullptr && !setup_.context.is_preview() && !replaced_columns_.contains(column)) {
-    const std::string name = id().text() + "." + columns()[column].name;
-    setup_.note->warn("nulls in " + name, "The column " + name + " " + std::string(how));
-  }
   warn_of_replacement(column, how);
   row[column] = {};
   return true;
@@ -244,7 +239,11 @@ bool captured_table::replace_non_finite(std::span<value> row, std::size_t column
 
 void captured_table::warn_of_replacement(std::size_t column, std::string_view how) const {
   if (!replaced_columns_.insert(column).second) return;
-  setup_.warn("The column " + id().text() + "." + columns()[column].name + " " + std::string(how));
+  const std::string name = id().text() + "." + columns()[column].name;
+  const std::string text = "The column " + name + " " + std::string(how);
+  // A preview prints notes as warnings.
+  if (setup_.note != nullptr && !setup_.context.is_preview()) setup_.note->warn("values of " + name, text);
+  setup_.warn(text);
 }
 
 void captured_table::admit(std::span<const value> row) {

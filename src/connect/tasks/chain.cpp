@@ -78,6 +78,20 @@ std::unique_ptr<transform> keep_marked_deletions(std::unique_ptr<transform> chan
   return std::make_unique<query_deletion_keeper>(std::move(change), own.at("query"), make);
 }
 
+/// The fields that one of Kafka's transforms renames or converts.
+std::vector<std::string> list_changed_fields(std::string_view class_name, const settings& with) {
+  const auto is = [&](std::string_view kind) {
+    return class_name.starts_with(fmt::format("org.apache.kafka.connect.transforms.{}$", kind));
+  };
+  if (is("TimestampConverter") && !with.text("field").empty()) return {std::string(with.text("field"))};
+  std::vector<std::string> out;
+  if (!is("ReplaceField") && !is("Cast")) return out;
+  for (const std::string_view pair : with.list(is("Cast") ? "spec" : "renames")) {
+    if (pair.contains(':')) out.emplace_back(detail::trim(pair.substr(0, pair.find(':'))));
+  }
+  return out;
+}
+
 }  // namespace
 
 properties with_prefix(const properties& all, std::string_view prefix) {
@@ -114,6 +128,9 @@ result<transform_chain> transform_chain::make(plugins& known, const properties& 
     const auto* const protection = dynamic_cast<const field_protection*>(made.change.get());
     if (protection != nullptr && !protection->protected_fields().empty()) {
       made.masks.emplace(name, made.class_name, *protection, all);
+    }
+    if (const auto fields = list_changed_fields(made.class_name, with); !fields.empty()) {
+      made.changed_fields.emplace(name, made.class_name, fields);
     }
     if (all.flag(data::opt_in::keep_nulls)) {
       made.change = keep_tombstones(std::move(made.change), made.class_name, with, earlier_fields);
@@ -179,6 +196,10 @@ result<void> transform_chain::link::apply_each(std::span<chained_record> records
     if (!is_selected) continue;
     // Outside `run`, because errors.tolerance must not skip every record for it.
     if (masks) MOLDAU_TRY(masks->check(*one.content, errors.status()));
+    if (changed_fields) {
+      MOLDAU_TRY(changed_fields->check(*one.content, errors.status()));
+      if (!defers_unmatched_fields) changed_fields->report_unmatched(errors.status());
+    }
     MOLDAU_TRY_ASSIGN(auto changed, errors.run(stage::transformation, class_name, one.original,
                                                [&] { return apply(*one.content, errors.env()); }));
     if (const std::string doubt = surprises != nullptr ? surprises->take_unlikely_time() : ""; !doubt.empty()) {
@@ -209,8 +230,19 @@ result<void> transform_chain::link::apply_batch(std::span<chained_record> record
     if (!outcomes[i])
       MOLDAU_TRY(errors.run(stage::transformation, class_name, selected[i]->original, [&] { return outcomes[i]; }));
     if (!outcomes[i].value_or(false)) selected[i]->content.reset();
+    selected[i]->fails_condition = !outcomes[i].value_or(true);
   }
   return {};
+}
+
+void transform_chain::defer_unmatched_fields() {
+  for (link& one : links_) one.defers_unmatched_fields = true;
+}
+
+void transform_chain::report_unmatched_fields(task_status& status) {
+  for (link& one : links_) {
+    if (one.changed_fields) one.changed_fields->report_unmatched(status);
+  }
 }
 
 result<void> transform_chain::apply_all(std::span<chained_record> records, error_handler& errors) {

@@ -23,6 +23,8 @@ struct chained_record {
   /// Nothing once it is dropped.
   std::optional<record> content;
   handled_record original;
+  /// It was dropped by a query's WHERE.
+  bool fails_condition = false;
 };
 
 /// `transforms=a,b` with their predicates, in that order.
@@ -39,6 +41,10 @@ class transform_chain {
   /// Whether `apply_all` is much quicker than `apply` for each record.
   [[nodiscard]] bool wants_batches() const { return wants_batches_; }
   [[nodiscard]] result<void> apply_all(std::span<chained_record> records, error_handler& errors);
+  /// A task reports a renamed or converted field that it doesn't find at once, and withdraws the note at a match. A
+  /// preview can't withdraw a warning, so it defers them to its end.
+  void defer_unmatched_fields();
+  void report_unmatched_fields(task_status& status);
 
  private:
   struct link {
@@ -51,8 +57,11 @@ class transform_chain {
     batch_transform* batches = nullptr;
     /// If the transform hides fields.
     std::optional<mask_check> masks;
+    /// If it renames or converts fields.
+    std::optional<mask_check> changed_fields;
     std::unique_ptr<predicate> only_if;
     bool is_negated = false;
+    bool defers_unmatched_fields = false;
     /// Of records that the transform dropped with a reason (drop.hpp).
     std::int64_t dropped_count = 0;
     executor::time_point dropped_logged_at = {};

@@ -64,6 +64,14 @@ std::string describe_leak(const value& part, std::string_view name) {
   return match == path_match::inside_text ? "It would be inside a text, so name the text's own field" : "";
 }
 
+std::string suggest_name(const std::string& similar) {
+  if (similar.empty()) return "Check the name";
+  if (similar.starts_with("after.")) {
+    return fmt::format("The change events have it as {}, so put ExtractNewRecordState before this transform", similar);
+  }
+  return fmt::format("The records have {}, and only the exact name of an outermost field matches", similar);
+}
+
 }  // namespace
 
 mask_check::mask_check(std::string alias, std::string_view class_name, const field_protection& transform,
@@ -74,6 +82,29 @@ mask_check::mask_check(std::string alias, std::string_view class_name, const fie
       is_strict_(connector.flag(data::opt_in::strict_masks)),
       has_one_topic_(names_one_topic(connector)) {
   for (const std::string& name : transform.protected_fields()) fields_[name];
+}
+
+mask_check::mask_check(std::string alias, std::string_view class_name, const std::vector<std::string>& changed_fields)
+    : alias_(std::move(alias)),
+      short_class_(class_name.substr(class_name.rfind('.') + 1)),
+      is_key_(class_name.ends_with("$Key")),
+      is_mask_(false) {
+  for (const std::string& name : changed_fields) fields_[name];
+}
+
+void mask_check::note_unmatched(const value& part, const std::string& field) {
+  field_state& state = fields_.at(field);
+  if (state.has_matched || std::exchange(state.is_reported, true)) return;
+  const std::string similar = find_similar_field(part.type(), part, field);
+  state.warning = fmt::format("The transform {} ({}) has so far not found the field {}. {}", alias_, short_class_,
+                              field, suggest_name(similar));
+}
+
+void mask_check::report_unmatched(task_status& status) {
+  for (auto& [name, state] : fields_) {
+    if (state.has_matched || state.warning.empty()) continue;
+    status.warn(fmt::format("{} {}", alias_, name), std::exchange(state.warning, {}));
+  }
 }
 
 result<void> mask_check::check(const record& in, task_status& status) {
@@ -89,6 +120,10 @@ result<void> mask_check::check(const record& in, task_status& status) {
   for (auto& [name, state] : fields_) {
     if (!has_field(part, name, is_strict_)) {
       if (is_deletion) continue;
+      if (!is_mask_) {
+        note_unmatched(part, name);
+        continue;
+      }
       const bool is_new = !state.has_matched && (is_strict_ || !state.is_reported);
       if (has_schema || is_new || (is_strict_ && !describe_leak(part, name).empty()))
         MOLDAU_TRY(report(in, part, has_schema, name, status));
@@ -112,17 +147,12 @@ result<void> mask_check::report(const record& in, const value& part, bool has_sc
   const bool is_proven = !leak.empty() || (is_strict_ && !similar.empty()) ||
                          (has_schema && (!similar.empty() || has_one_topic_ || state.topics.contains(in.topic)));
   if (!is_proven && (state.has_matched || state.is_reported)) return {};
-  std::string remedy = "Check the name";
-  if (similar.starts_with("after.")) {
-    remedy =
-        fmt::format("The change events have it as {}, so put ExtractNewRecordState before this transform", similar);
-  } else if (!similar.empty() && is_strict_) {
+  std::string remedy = suggest_name(similar);
+  if (!similar.empty() && is_strict_ && !similar.starts_with("after.")) {
     remedy = fmt::format("The records have {}, so write that name", similar);
-  } else if (!leak.empty()) {
+  } else if (similar.empty() && !leak.empty()) {
     remedy = leak;
-  } else if (!similar.empty()) {
-    remedy = fmt::format("The records have {}, and only the exact name of an outermost field matches", similar);
-  } else if (state.topics.contains(in.topic)) {
+  } else if (similar.empty() && state.topics.contains(in.topic)) {
     remedy = "Earlier records had it. If it was renamed, its data is no longer hidden";
   }
   const std::string text = fmt::format("The transform {} ({}) {} the field {}{}. {}", alias_, short_class_,

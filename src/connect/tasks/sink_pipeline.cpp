@@ -73,6 +73,28 @@ std::optional<std::string_view> find_placeholder_field(const value& row, const d
   return std::nullopt;
 }
 
+bool deletes_by_key(const sink_declaration& sink, const settings& config) {
+  if (sink.events != applied_events::none) return true;
+  if (sink.ids == document_ids::from_keys) {
+    return detail::equals_without_case(detail::trim(config.text("behavior.on.null.values")), "delete");
+  }
+  return sink.upserts ? config.flag("delete.enabled") : config.flag("delete.on.null.values");
+}
+
+/// Whether the target may be a copy of a table, rather than a log of its changes.
+bool may_replace_rows(const sink_declaration& sink) {
+  return sink.upserts || sink.ids == document_ids::from_keys || sink.style == value_style::bson ||
+         (sink.deletions == deletion_form::marked_row && sink.table == table_origin::created_by_user);
+}
+
+value with_change(const value& event, std::string_view operation, const value& before, const value& after) {
+  return value::map({{"before", before},
+                     {"after", after},
+                     {"source", event["source"]},
+                     {"op", operation},
+                     {"ts_ms", event["ts_ms"]}});
+}
+
 }  // namespace
 
 result<void> sink_pipeline::start(std::function<void(const std::string&)> advise, partition_counter count_partitions) {
@@ -91,6 +113,7 @@ result<void> sink_pipeline::start(std::function<void(const std::string&)> advise
   const settings with({}, env_.config);
   rows_.emplace(sink_, with, wants_rows());
   if (!handles_placeholder(env_.connector->definition(), sink_, with)) placeholder_ = read_placeholder(with);
+  deletes_filtered_rows_ = with.flag(data::opt_in::rows) && deletes_by_key(sink_, with);
   const bool passes_records_on = sink_.rows == row_need::none && chain_->empty();
   refuses_placeholder_ = !passes_records_on && (with.flag(data::opt_in::rows) || with.flag(data::opt_in::typed_values));
   return {};
@@ -155,15 +178,17 @@ result<void> sink_pipeline::add_row(topic_state& topic, const handled_record& wh
     to.add(topic.name, which.partition, raw, std::move(row.key), std::move(row.content));
     return {};
   }
+  row_origin origin{row.is_update ? row.key : typed_value(), std::move(row.event), row.is_update};
   MOLDAU_TRY_ASSIGN(auto made, make_sink_record(which, std::move(row), header_, errors_));
   if (!made) return {};
   if (chain_->empty()) {
     to.add(*std::move(made));
   } else if (chain_->wants_batches()) {
     untransformed_.emplace_back(std::move(made), which);
+    origins_.push_back(std::move(origin));
   } else {
     MOLDAU_TRY_ASSIGN(auto changed, chain_->apply(*std::move(made), errors_, which));
-    if (changed) return add_transformed(topic, which, *std::move(changed), to);
+    if (changed) return add_transformed(topic, which, *std::move(changed), origin, to);
   }
   return {};
 }
@@ -226,18 +251,74 @@ result<void> sink_pipeline::flush(pending_records& to) {
   report_cut_times();
   if (untransformed_.empty()) return {};
   result<void> done = chain_->apply_all(untransformed_, errors_);
-  for (chained_record& one : untransformed_) {
-    if (!done || !one.content) continue;
-    done = add_transformed(topics_.find(one.original.topic)->second, one.original, *std::move(one.content), to);
+  for (std::size_t i = 0; done && i < untransformed_.size(); ++i) {
+    chained_record& one = untransformed_[i];
+    topic_state& topic = topics_.find(one.original.topic)->second;
+    if (one.content) {
+      done = add_transformed(topic, one.original, *std::move(one.content), origins_[i], to);
+    } else if (one.fails_condition && origins_[i].is_update) {
+      done = add_filtered_update(topic, one.original, std::move(origins_[i]), to);
+    }
   }
   untransformed_.clear();
+  origins_.clear();
   report_cut_times();
   return done;
 }
 
+result<std::optional<record>> sink_pipeline::transform_row(const handled_record& which, sink_row row) {
+  row.has_type_header = true;
+  MOLDAU_TRY_ASSIGN(auto made, make_sink_record(which, std::move(row), header_, errors_));
+  if (!made) return std::nullopt;
+  return chain_->apply(*std::move(made), errors_, which);
+}
+
+result<void> sink_pipeline::add_filtered_update(topic_state& topic, const handled_record& which, row_origin origin,
+                                                pending_records& to) {
+  // Without a key, a sink that applies events finds the row by its old values.
+  const bool has_key = !origin.key.value.is_null();
+  const value before = has_key ? value() : origin.event["before"];
+  if (deletes_filtered_rows_ && (has_key || !before.is_null())) {
+    if (!origin.event.is_null()) origin.event = with_change(origin.event, "d", origin.event["after"], {});
+    MOLDAU_TRY_ASSIGN(auto deletion, transform_row(which, {.key = origin.key, .content = {before.type(), before}}));
+    return deletion ? add_transformed(topic, which, *std::move(deletion), origin, to) : result<void>();
+  }
+  if (!may_replace_rows(sink_) || std::exchange(topic.has_warned_of_filter, true)) return {};
+  errors_.status().warn(
+      fmt::format("filtered updates of {}", topic.name),
+      fmt::format("A query's WHERE has dropped an update of {}, first at offset {}, so the target keeps any earlier "
+                  "version of that row. Let the sink delete rows by their keys, or filter in the target instead",
+                  topic.name, which.original->offset.value()));
+  return {};
+}
+
+result<void> sink_pipeline::restore_event(topic_state& topic, const handled_record& which, const row_origin& origin,
+                                          record& one) {
+  const value& before = origin.event["before"];
+  std::string_view operation = origin.event["op"].text();
+  value old_row;
+  if (operation == "d") {
+    // With a key, the old row isn't written, but it may choose the table.
+    old_row = one.value.is_null() ? before : std::exchange(one.value, {});
+  } else if (origin.is_update && origin.key.value.is_null() && !before.is_null()) {
+    // Without a key, the sink finds the row by its old values.
+    MOLDAU_TRY_ASSIGN(auto old, transform_row(which, {.key = {}, .content = {before.type(), before}}));
+    if (old) {
+      rows_->adapt(*which.original, *old, topic.history);
+      old_row = std::move(old->value);
+    } else {
+      operation = "c";
+    }
+  }
+  one.value = with_change(origin.event, operation, old_row, one.value);
+  one.value_schema = {};
+  return {};
+}
+
 result<void> sink_pipeline::add_transformed(topic_state& topic, const handled_record& which, record one,
-                                            pending_records& to) {
+                                            const row_origin& origin, pending_records& to) {
   rows_->adapt(*which.original, one, topic.history);
+  if (!origin.event.is_null()) MOLDAU_TRY(restore_event(topic, which, origin, one));
   if (!topic.history.advice.empty()) pass_advice(topic);
   MOLDAU_TRY_ASSIGN(const bool is_kept, check_placeholder(topic, which, one.value));
   if (is_kept) to.add(std::move(one));

@@ -29,6 +29,7 @@ class sink_pipeline {
     bool has_warned_of_resent_rows = false;
     bool has_warned_of_envelopes = false;
     bool has_warned_of_placeholder = false;
+    bool has_warned_of_filter = false;
   };
 
   sink_pipeline(const environment& env, error_handler& errors) : env_(env), errors_(errors) {}
@@ -48,12 +49,20 @@ class sink_pipeline {
 
   /// Adds advice to the sink's refusal of a record.
   [[nodiscard]] error explain(std::string_view topic, error refusal) const;
+  [[nodiscard]] transform_chain& transforms() { return *chain_; }
   [[nodiscard]] converter& keys() const { return *key_.by; }
   [[nodiscard]] converter& values() const { return *value_.by; }
   /// Only the built-in JSON converters are both costly and known to have no side effects.
   [[nodiscard]] bool may_decode_ahead() const;
 
  private:
+  /// The parts of a row that are needed again after its transforms.
+  struct row_origin {
+    typed_value key;
+    value event;
+    bool is_update = false;
+  };
+
   [[nodiscard]] std::optional<bool> wants_rows() const;
   [[nodiscard]] result<void> add_row(topic_state& topic, const handled_record& which, sink_row& row,
                                      pending_records& to);
@@ -68,7 +77,15 @@ class sink_pipeline {
   /// Looks for the placeholder of an unchanged large value. Returns false for a record that is skipped.
   [[nodiscard]] result<bool> check_placeholder(topic_state& topic, const handled_record& which, const value& row);
   [[nodiscard]] result<void> add_transformed(topic_state& topic, const handled_record& which, record one,
-                                             pending_records& to);
+                                             const row_origin& origin, pending_records& to);
+  /// Deletes the key of an updated row that no longer meets a query's condition, or warns that the target keeps it.
+  [[nodiscard]] result<void> add_filtered_update(topic_state& topic, const handled_record& which, row_origin origin,
+                                                 pending_records& to);
+  /// Nothing if a transform drops the row.
+  [[nodiscard]] result<std::optional<record>> transform_row(const handled_record& which, sink_row row);
+  /// Puts a transformed row back into its change event.
+  [[nodiscard]] result<void> restore_event(topic_state& topic, const handled_record& which, const row_origin& origin,
+                                           record& one);
   void pass_advice(topic_state& topic);
 
   const environment& env_;
@@ -80,6 +97,7 @@ class sink_pipeline {
   data::value_placeholder placeholder_;
   bool refuses_placeholder_ = false;
   bool has_warned_of_cut_times_ = false;
+  bool deletes_filtered_rows_ = false;
   named_converter key_;
   named_converter value_;
   named_converter header_;
@@ -88,6 +106,8 @@ class sink_pipeline {
   std::map<std::string, topic_state, std::less<>> topics_;
   /// The records since the last `flush`, if the chain wants batches.
   std::vector<chained_record> untransformed_;
+  /// One for each of `untransformed_`.
+  std::vector<row_origin> origins_;
 };
 
 }  // namespace moldau::connect

@@ -124,6 +124,16 @@ void note_source_table(const typed_value& event, topic_history& history) {
   }
 }
 
+/// The old row of a deletion may have fillers outside its key, so the transforms get it only if there is no key.
+result<void> lend_row(const typed_value& event, sink_row& row) {
+  MOLDAU_TRY_ASSIGN(data::row_change change, data::read_event_row(event));
+  const bool is_tombstone = change.operation == data::row_operation::remove && !row.key.value.is_null();
+  row.is_update = change.operation == data::row_operation::update;
+  row.event = event.value;
+  row.content = is_tombstone ? typed_value() : std::move(change.row);
+  return {};
+}
+
 }  // namespace
 
 sink_rows::sink_rows(const sink_declaration& sink, const settings& config, std::optional<bool> wanted)
@@ -135,6 +145,7 @@ sink_rows::sink_rows(const sink_declaration& sink, const settings& config, std::
       finds_truncations_(sink.applies_truncations ||
                          ((is_wanted_ || sink.events != applied_events::none) &&
                           (config.flag(data::opt_in::rows) || config.flag(data::opt_in::typed_values)))),
+      lends_rows_(sink.events != applied_events::none && has_transforms_ && config.flag(data::opt_in::rows)),
       keys_(sink.style == value_style::text_times ? sink.style : value_style::unchanged),
       values_(keeps_types_ ? value_styler(sink) : value_styler(sink.style)) {
   // Debezium's transforms need whole events.
@@ -235,6 +246,8 @@ result<bool> sink_rows::open(const record_view& raw, sink_row& row, topic_histor
   const typed_value inner = data::open_document(row.content);
   if (is_event(inner.value)) {
     MOLDAU_TRY(open_event(inner, row, history));
+  } else if (lends_rows_ && !data::is_document_event(inner.value) && data::is_change_event(inner.value)) {
+    MOLDAU_TRY(lend_row(inner, row));
   } else if (inner.value.kind() != row.content.value.kind() || (!inner.schema && inner.value.find("_id") != nullptr)) {
     if (sink_.events == applied_events::all) return true;
     MOLDAU_TRY_ASSIGN(row.content, to_target_document(inner));
@@ -277,6 +290,7 @@ result<void> sink_rows::open_event(const typed_value& event, sink_row& row, topi
         "yourself, and skip the record with value.converter.rows=true and errors.tolerance=all");
   }
   const bool deletes = change.operation == data::row_operation::remove;
+  row.is_update = change.operation == data::row_operation::update;
   history.has_opened_events = true;
   history.has_documents = data::is_document_event(event.value);
   history.deleted_key = deletes ? std::optional(row.key.value) : std::nullopt;

@@ -21,6 +21,10 @@ struct sink_row {
   bool is_truncation = false;
   /// The record has the header of type_header.hpp, which is used up.
   bool has_type_header = false;
+  /// The content is the new row of a captured update.
+  bool is_update = false;
+  /// The event from which the content was taken only for the transforms, because the sink applies events itself.
+  value event = {};
 };
 
 /// The facts about a topic's earlier records on which its next row depends.
@@ -92,6 +96,8 @@ class sink_rows {
   bool has_transforms_;
   bool finds_truncations_;
   bool may_open_ = false;
+  /// The sink gets whole events, but its transforms get their rows.
+  bool lends_rows_;
   type_header_reader types_;
   value_styler keys_;
   value_styler values_;

@@ -2,7 +2,7 @@
 
 import unittest
 
-from pipelines import EDITION, PLAIN_JSON, PipelineTest, transform
+from pipelines import EDITION, PLAIN_JSON, UPSERTS, PipelineTest, transform
 from testbed.ports import free_port
 
 
@@ -39,6 +39,54 @@ class Warnings(PipelineTest):
         later = self.check(capture | {"column.exclude.list": "public.later.email"} | EDITION, "-n", 1)
         self.assertEqual(later.code, 0)
         self.assertIn("matches no column", later.err)
+
+    def test_a_rename_or_conversion_that_matches_nothing_warns(self):
+        self.postgres.run("CREATE TABLE guests (id int PRIMARY KEY, email text); INSERT INTO guests VALUES (1, 'a@b')",
+                          "shop")
+        polling = self.polling_source("guests")
+        for source, text in (
+                (self.capturing_source("guests") | transform("ReplaceField$Value", renames="email:mail"), "as after.email"),
+                (polling | transform("Cast$Value", spec="id:string, di:string"), "not found the field di."),
+                (polling | transform("TimestampConverter$Value", field="bron", target_type="unix"), "the field bron.")):
+            with self.subTest(text):
+                done = self.check(source | EDITION, "-n", 1)
+                self.assertEqual((done.code, done.err.count("not found")), (0, 1), done.err)
+                self.assertIn(text, done.err)
+
+        self.tool("topic", "create", "mixed")
+        self.produce("mixed", '{"id":1}')
+        sink = self.file_sink("mixed", "mixed") | transform("ReplaceField$Value", renames="email:mail") | EDITION
+        self.assertIn("not found the field email", self.check(sink).err)
+        self.create("mixed", sink)
+        self.wait_for_status("mixed", "RUNNING", "not found the field email")
+        self.produce("mixed", '{"id":2,"email":"a@b"}', '{"id":3}')
+        self.until("the rows arrive", lambda: len(self.file_rows("mixed")) == 3)
+        self.until("the note is withdrawn", lambda: "not found" not in self.status("mixed"))
+        self.assertNotIn("not found", self.check(sink | {"consumer.override.group.id": "unused"}).err)
+
+    def test_an_update_that_leaves_a_filter_deletes_its_row_or_gets_a_note(self):
+        topic = self.capture("bills", "id int PRIMARY KEY, amount int", "(1, 200), (2, 300), (3, 5)", EDITION)
+        large = UPSERTS | EDITION | transform("Sql", query="SELECT * FROM record WHERE amount > 100")
+        self.create("large", self.postgres_sink(topic, "large") | large)
+        self.create("stale", self.postgres_sink(topic, "stale") | large | {"delete.enabled": "false"})
+        self.until("the rows arrive", lambda: self.ids("large") == [1, 2])
+        self.postgres.run("UPDATE bills SET amount = 2 WHERE id < 3; UPDATE bills SET amount = 400 WHERE id > 1", "shop")
+        self.until("the copy follows", lambda: self.ids("large") == [2, 3])
+        self.assertNotIn("Note", self.status("large"))
+        self.wait_for_status("stale", "RUNNING", "has dropped an update")
+
+    def test_a_text_in_a_column_of_numbers_names_the_column(self):
+        self.tool("topic", "create", "scores")
+        self.produce("scores", '{"score":1}', '{"score":"2"}', '{"score":"NaN"}', '{"score":"n/a"}')
+        self.create("scores", self.postgres_sink("scores", "scores") | {"auto.create": "true"} | EDITION)
+        self.wait_for_status("scores", "FAILED", "offset 3", "The column score", "change the column's type to text")
+
+    def test_a_replaced_zero_date_gets_a_note(self):
+        self.start_mariadb()
+        self.mariadb.run("SET sql_mode = ''; CREATE TABLE shop.zeros (id int PRIMARY KEY, day date NOT NULL); "
+                         "INSERT INTO shop.zeros VALUES (1, '0000-00-00')")
+        self.create("zeros", self.mariadb.connector("shop", "zeros"))
+        self.wait_for_status("zeros", "RUNNING", "shop.zeros.day", "1970-01-01")
 
     def test_a_renamed_column_never_reaches_the_topic(self):
         self.postgres.run("CREATE TABLE staff (id int PRIMARY KEY, email text); INSERT INTO staff VALUES (1, 'a@b')",

@@ -40,8 +40,15 @@ class Scenario:
         types = self.random.sample(types, len(types))
         self.all_columns = {f"c{i}": column for i, column in enumerate(types)}
         self.transform = self.random.choice([
-            {}, transform("Cast$Value", spec="version:int64"), transform("ReplaceField$Value", renames="absent:other"),
+            {}, transform("Cast$Value", spec="version:int64"), transform("ReplaceField$Value", renames="version:renamed"),
             transform("Sql", query="SELECT * REPLACE (coalesce(c0, c0) AS c0, version + 0 AS version) FROM record")])
+        # This sink applies change events itself, and a transform that gets the event instead of the row must show.
+        if isinstance(self.target, Iceberg) and not self.transform:
+            self.transform = transform("ReplaceField$Value", renames="version:renamed")
+        self.is_renamed = "transforms.t.renames" in self.transform
+        if self.is_renamed and isinstance(self.target, ClickHouse):
+            # Its table has fixed columns.
+            self.transform, self.is_renamed = transform("ReplaceField$Value", renames="version:version"), False
         self.rows, self.row_count, self.version = {}, 0, 0
         self.source.create(dict(list(self.all_columns.items())[:-2 * self.target.added_columns]))
         for name, column in self.source.columns.items():
@@ -77,6 +84,9 @@ class Scenario:
             self.target.add_column(name, column)
             self.source.add_column(name, column)
 
+    def copied_name(self, name):
+        return "renamed" if self.is_renamed and name == "version" else name
+
     def differences(self):
         """In a file, a row's last version counts."""
         copied = {}
@@ -90,7 +100,7 @@ class Scenario:
         out = set()
         for key, row in self.rows.items():
             for name, column in (self.source.columns | {"version": Column("bigint", "number", [])}).items():
-                kind, raw = copied[str(key)].get(name, (None, None))
+                kind, raw = copied[str(key)].get(self.copied_name(name), (None, None))
                 got = self.target.parse(column.meaning, kind if name != "version" else None, raw)
                 wanted = self.target.expected(row.get(name))
                 if got != (Decimal(str(wanted)) if column.meaning == "number" and wanted is not None else wanted):
@@ -138,7 +148,7 @@ class WholeCopy(PipelineTest):
         self.assertEqual(differences, [])
         self.assertEqual([note for note in re.findall("Note: (.*)", status) if not note.startswith(one.target.notes)], [])
         if one.source.is_postgres and isinstance(one.target, Postgres):
-            types = {name: RENAMED_IN_POSTGRES.get(kind, kind)
+            types = {one.copied_name(name): RENAMED_IN_POSTGRES.get(kind, kind)
                      for name, kind in self.postgres_types(one.name, "shop").items()}
             self.assertEqual(self.postgres_types(one.name), types)
 
