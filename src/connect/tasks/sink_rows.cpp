@@ -237,6 +237,8 @@ result<bool> sink_rows::open(const record_view& raw, sink_row& row, topic_histor
   if (keeps_types_ && sink_.events != applied_events::all && row.key.value.text().starts_with(R"({"_id")")) {
     MOLDAU_TRY_ASSIGN(row.key, to_target_document(data::open_document(row.key)));
   }
+  // A tombstone without a key deletes nothing, and a transform may have dropped the deletion that explains it.
+  if (lends_rows_ && row.key.value.is_null() && row.content.value.is_null()) return false;
   if (row.content.value.is_null()) return open_tombstone(row, history);
   if (keeps_types_ && sink_.deletions == deletion_form::marked_row && !history.has_opened_events) {
     const bool is_rewritten = row.content.value["__deleted"].text() == "true";

@@ -17,7 +17,7 @@ moldau_test(connectors.whole_copy_analytics KIND interop LOCKS maven REQUIRES in
             UNITTEST test_whole_copy.ToClickHouse test_whole_copy.ToSearch test_edition_analytics
             NEEDS sql_engine PACKAGES test_databases TIMEOUT 900 ${common})
 moldau_test(connectors.edition_lakes KIND interop UNITTEST test_edition_lakes
-            NEEDS parquet PACKAGES test_databases test_java TIMEOUT 600 ${common})
+            NEEDS sql_engine parquet PACKAGES test_databases test_java TIMEOUT 600 ${common})
 # It downloads chDB, which is large.
 moldau_test(connectors.clickhouse KIND interop UNITTEST test_clickhouse ${common}
             ENVIRONMENT MOLDAU_CLICKHOUSE_TESTS=$<TARGET_FILE:clickhouse_connector_tests>)

@@ -49,8 +49,10 @@ class Documents(PipelineTest):
 
             self.until("the rows arrive", lambda: have([200, 300, 500]))
             self.postgres.run(f"UPDATE {name} SET amount = amount + 100 WHERE id IN (2, 3); DELETE FROM {name} WHERE id = 4;"
-                              f"UPDATE {name} SET amount = 2 WHERE id = 1", "shop")
-            self.until("the changes arrive", lambda: have([105, 400]))
+                              f"UPDATE {name} SET amount = 2 WHERE id = 1; INSERT INTO {name} VALUES (5, 1);"
+                              f"DELETE FROM {name} WHERE id = 5;"
+                              f"UPDATE {name} SET amount = 106 WHERE id = 3", "shop")
+            self.until("the changes arrive", lambda: have([106, 400]))
             self.assertEqual({row["day"] for row in collection.find()}, {datetime.datetime(2024, 2, 29)})
 
     def test_later_fractions_and_long_decimals_fit_the_first_documents_columns(self):
