@@ -24,6 +24,8 @@ class SearchCluster(ThreadingHTTPServer):
                 answer = {"errors": False, "items": [{"index": {"status": 201}}] * len(sent)}
             elif self.command == "PUT" and self.path.endswith("/_mapping"):
                 self.server.mappings.append(lines[0]["properties"])
+            elif self.path.endswith("/_mapping"):
+                answer = {self.path.split("/")[1]: {"mappings": {}}}
             self.send_response(200)
             self.end_headers()
             if self.command != "HEAD":
@@ -172,8 +174,9 @@ class Formats(PipelineTest):
             self.assertEqual(document.pop("local").removesuffix("Z"), "1969-12-31T23:59:59")
             self.assertEqual(document, {"id": 1, "part": 2, "at": "23:59:59.500", "day": "1960-02-29",
                                         "seen": "2024-01-02T03:04:05.000006Z"})
-        self.assertEqual([[one[name]["type"] for name in ("fx", "at", "day", "seen")] for one in cluster.mappings],
-                         [["double", "keyword", "date", "date"]] * 2)
+        # With schema.ignore=true, a time of day is mapped as the text that it is.
+        self.assertCountEqual([[one[name]["type"] for name in ("fx", "at", "day", "seen")] for one in cluster.mappings],
+                              [["double", time, "date", "date"] for time in ("keyword", "text")] * 2)
 
 
 if __name__ == "__main__":
