@@ -48,7 +48,8 @@ class Documents(PipelineTest):
                         == sorted(row["total"] for row in collection.find()))
 
             self.until("the rows arrive", lambda: have([200, 300, 500]))
-            self.postgres.run(f"UPDATE {name} SET amount = amount + 100 WHERE id IN (2, 3); DELETE FROM {name} WHERE id = 4;"
+            self.postgres.run(f"UPDATE {name} SET amount = amount + 100 WHERE id IN (2, 3);"
+                              f"DELETE FROM {name} WHERE id = 4;"
                               f"UPDATE {name} SET amount = 2 WHERE id = 1; INSERT INTO {name} VALUES (5, 1);"
                               f"DELETE FROM {name} WHERE id = 5;"
                               f"UPDATE {name} SET amount = 106 WHERE id = 3", "shop")
