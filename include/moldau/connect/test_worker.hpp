@@ -34,6 +34,9 @@ class test_worker {
                    abi::text message) { of(self).failures.push_back(to_error(code, message)); },
         .stored_offset =
             [](void* self, const abi::value* partition) {
+              // A worker logs a task's warning, which arrives as such a query.
+              const std::string_view warning = value::borrowed(*partition)["moldau.warning"].text();
+              if (!warning.empty()) of(self).lines.emplace_back(warning);
               for (const auto& [key, offset] : of(self).stored) {
                 if (key == value::borrowed(*partition)) return offset.share();
               }
