@@ -137,6 +137,8 @@ class Application:
 
     def wait(self, timeout: timedelta | None = None) -> bool:
         """Waits for the application's end, and returns False after the timeout. Raises the reason of a failure."""
+        if timeout is not None and not isinstance(timeout, timedelta):
+            raise TypeError(f"the timeout is a datetime.timedelta, not {timeout!r}")
         engine = self._started_engine()
         if engine.is_own_thread():
             raise StreamsError("an application's own functions and listeners can't wait for its end")

@@ -157,6 +157,7 @@ class Applications(ClusterCase):
             wait_until("the busy task's orders are counted", lambda: len(self.read()) == 2)
             # The quiet task must outlast its idle time.
             self.assertFalse(app.wait(timedelta(seconds=3)))
+            self.assertRaisesRegex(TypeError, "timedelta, not 32", app.wait, 32)
             order(0, 200_000)
             wait_until("its order is counted or late", lambda: len(self.read()) + app.metrics().dropped == 3)
         self.assertEqual(self.read(), [1, 1, 2])
