@@ -20,7 +20,7 @@ std::vector<flow_position> gather_inputs(const std::vector<cogroup_input>& input
   bool is_name_taken = false;
   for (std::size_t i = 0; i < out.size(); ++i) {
     if (!out[i].key_changed) continue;
-    out[i] = repartition(out[i], std::exchange(is_name_taken, true) ? fmt::format("{}-{}", store, i) : store);
+    out[i] = gather_keys(out[i], std::exchange(is_name_taken, true) ? fmt::format("{}-{}", store, i) : store);
     partition_by(out[i], common);
   }
   return out;

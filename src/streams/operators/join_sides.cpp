@@ -23,7 +23,7 @@ flow_position gather_for_join(const flow_position& from, const std::string& name
   topology& in = *from.in;
   const std::string topic = name + "-repartition";
   if (!in.parts().is_internal(topic)) {
-    flow_position gathered = repartition(from, name);
+    flow_position gathered = gather_keys(from, name);
     partition_by(gathered, common);
     return gathered;
   }

@@ -45,6 +45,34 @@ void report_changed_key(topology& in, const std::string& node, const std::vector
   }
 }
 
+flow_position add_repartition_topic(const flow_position& from, const std::string& name,
+                                    std::optional<std::int32_t> partitions) {
+  topology& in = *from.in;
+  std::string sink = in.next_name("KSTREAM-SINK-");
+  std::string filter = in.next_name("KSTREAM-FILTER-");
+  std::string source = in.next_name("KSTREAM-SOURCE-");
+  const std::string topic = name + "-repartition";
+  if (!is_numbered(name)) {
+    sink = topic + "-sink";
+    filter = topic + "-filter";
+    source = topic + "-source";
+  }
+  in.add_internal_topic({.name = topic, .partitions = partitions});
+  const auto drops_null_keys = std::make_shared<bool>(true);
+  in.add_processor(filter, detail::supply([drops_null_keys](const untyped_record& record, context& here) {
+                     if (record.key == nullptr && *drops_null_keys) return here.drop("its key is null");
+                     here.forward(record);
+                   }),
+                   {from.node});
+  in.parts().at(filter).drops_null_keys = drops_null_keys;
+  in.add_sink(sink, {.topic = topic, .key = from.key, .value = from.value}, {filter});
+  in.add_source(source, {.topics = {topic}, .key = from.key, .value = from.value});
+  flow_position next = from;
+  next.node = source;
+  next.key_changed = false;
+  return next;
+}
+
 }  // namespace
 
 void store_options::apply_to(store_spec& spec) const {
@@ -119,34 +147,14 @@ flow_position name_serdes(const flow_position& from, serde_ptr key, serde_ptr va
 }
 
 flow_position repartition(const flow_position& from, const std::string& name, std::optional<std::int32_t> partitions) {
-  topology& in = *from.in;
-  std::string sink = in.next_name("KSTREAM-SINK-");
-  std::string filter = in.next_name("KSTREAM-FILTER-");
-  std::string source = in.next_name("KSTREAM-SOURCE-");
-  const std::string topic = name + "-repartition";
-  if (!is_numbered(name)) {
-    sink = topic + "-sink";
-    filter = topic + "-filter";
-    source = topic + "-source";
-  }
-  in.add_internal_topic({.name = topic, .partitions = partitions});
-  const auto drops_null_keys = std::make_shared<bool>(true);
-  in.add_processor(filter, detail::supply([drops_null_keys](const untyped_record& record, context& here) {
-                     if (record.key == nullptr && *drops_null_keys) return here.drop("its key is null");
-                     here.forward(record);
-                   }),
-                   {from.node});
-  in.parts().at(filter).drops_null_keys = drops_null_keys;
-  in.add_sink(sink, {.topic = topic, .key = from.key, .value = from.value}, {filter});
-  in.add_source(source, {.topics = {topic}, .key = from.key, .value = from.value});
-  flow_position next = from;
-  next.node = source;
-  next.key_changed = false;
+  flow_position next = add_repartition_topic(from, name, partitions);
+  const auto source = from.in->parts().nodes.find(next.node);
+  if (source != from.in->parts().nodes.end()) source->second.is_explicit_repartition = true;
   return next;
 }
 
 flow_position gather_keys(const flow_position& from, const std::string& name) {
-  return from.key_changed ? repartition(from, name) : from;
+  return from.key_changed ? add_repartition_topic(from, name, {}) : from;
 }
 
 }  // namespace moldau::streams

@@ -4,6 +4,7 @@
 #include <cstddef>
 #include <utility>
 
+#include "streams/operators/producer_jitter.hpp"
 #include "streams/state/storage.hpp"
 #include "streams/state/timed_store.hpp"
 
@@ -16,6 +17,7 @@ constexpr std::int64_t replaced_rows_margin_ms = 3'600'000;
 /// One of these follows each replaced value.
 constexpr std::byte row_updated_mark{0};
 constexpr std::byte row_deleted_mark{1};
+constexpr std::size_t remembered_lookups = 4'096;
 
 }  // namespace
 
@@ -55,6 +57,26 @@ void leading_table::limit_later_rows(history of) {
   history_.emplace(std::move(of));
 }
 
+void leading_table::report_late_rows(std::function<void(std::int64_t lateness_ms)> report) {
+  report_late_row_ = std::move(report);
+  lookups_.resize(remembered_lookups);
+}
+
+void leading_table::note_lookup(bytes_view key, std::int64_t time_ms) {
+  oldest_lookup_ms_ = std::min(oldest_lookup_ms_, time_ms);
+  if (lookups_.empty()) return;
+  const std::size_t hash = std::hash<std::string_view>()(as_text(key));
+  key_lookup& known = lookups_[hash % remembered_lookups];
+  if (known.hash != hash || known.time_ms < time_ms) known = {.hash = hash, .time_ms = time_ms};
+}
+
+void leading_table::check_for_late_row(bytes_view key, std::int64_t row_ms) {
+  if (lookups_.empty()) return;
+  const std::size_t hash = std::hash<std::string_view>()(as_text(key));
+  const key_lookup& known = lookups_[hash % remembered_lookups];
+  if (known.hash == hash && known.time_ms - row_ms > producer_jitter_ms) report_late_row_(known.time_ms - row_ms);
+}
+
 bool leading_table::end_snapshot() {
   if (!history_ || history_->snapshot_until_ms >= 0) return false;
   history_->snapshot_until_ms = std::max<std::int64_t>(std::min(history_->highest_ms, start_ms_), 0);
@@ -69,7 +91,7 @@ void leading_table::note_gap(std::int64_t time_ms) {
 
 bool leading_table::get_as_of(bytes_view key, std::int64_t time_ms, stored_value& into) {
   end_snapshot();
-  oldest_lookup_ms_ = std::min(oldest_lookup_ms_, time_ms);
+  note_lookup(key, time_ms);
   const bool has_row = rows_.get(key, into);
   if (has_row && into.timestamp_ms <= time_ms) return true;
   const std::optional<std::int64_t> replaced_ms = get_replaced(key, time_ms, into);
@@ -87,12 +109,15 @@ bool leading_table::get_as_of(bytes_view key, std::int64_t time_ms, stored_value
 
 bool leading_table::takes_later_row(bytes_view key, std::int64_t time_ms, std::int64_t row_ms, bool has_changed) {
   if (row_ms - time_ms <= new_row_tolerance_ms) return true;
-  if (was_deleted(key, time_ms)) return false;
+  const bool is_written_before = history_->written_ms && row_ms - history_->written_ms() <= new_row_tolerance_ms;
+  if (was_deleted(key, time_ms)) return is_written_before;
   const bool is_of_snapshot = row_ms <= history_->snapshot_until_ms;
   const bool has_expired = !is_of_snapshot && time_ms < retention_.timed_contents().oldest_ms;
   if ((is_of_snapshot && has_changed) || has_expired || row_ms <= history_->gap_seen_ms)
     history_->report(row_ms - time_ms);
-  return is_of_snapshot || has_expired;
+  if (is_of_snapshot || has_expired || is_written_before) return true;
+  if (history_->report_miss) history_->report_miss(row_ms - time_ms);
+  return false;
 }
 
 std::optional<std::int64_t> leading_table::get_replaced(bytes_view key, std::int64_t time_ms, stored_value& into) {
@@ -120,6 +145,7 @@ bool leading_table::was_deleted(bytes_view key, std::int64_t time_ms) {
 }
 
 void leading_table::put(bytes_view key, std::optional<bytes_view> value, std::int64_t timestamp_ms) {
+  check_for_late_row(key, timestamp_ms);
   const bool has_row = rows_.get(key, old_row_);
   if (history_) history_->highest_ms = std::max(history_->highest_ms, timestamp_ms);
   // In a replay, both stores may already have this update.

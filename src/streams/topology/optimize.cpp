@@ -58,6 +58,7 @@ void merge_into(topology_parts& parts, const repartition_nodes& first, const rep
   for (std::vector<std::string>& together : parts.copartitioned) {
     std::ranges::replace(together, second.source, first.source);
   }
+  parts.at(first.source).is_explicit_repartition |= parts.at(second.source).is_explicit_repartition;
   remove_node(parts, second.source);
   remove_node(parts, second.sink);
   remove_node(parts, second.filter);

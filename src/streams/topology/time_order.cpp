@@ -190,17 +190,26 @@ class order_planner {
     step.order.is_in_order = true;
   }
 
+  /// Whether sorting the node's input would delay it by a window, and no `repartition()` behind that window asks for
+  /// it.
+  [[nodiscard]] bool has_unwanted_delay(const node_spec& node) const {
+    const std::set<const node_spec*> upstream = upstream_of(parts_, node);
+    std::set<const node_spec*> delays = upstream;
+    std::erase_if(delays, [&](const node_spec* each) { return each == &node || !delays_results(each); });
+    return !delays.empty() && std::ranges::none_of(upstream, [&](const node_spec* each) {
+      return each->is_explicit_repartition && std::ranges::includes(upstream_of(parts_, *each), delays);
+    });
+  }
+
   void plan_aggregate(node_spec& aggregate) {
-    std::set<const node_spec*> upstream = upstream_of(parts_, aggregate);
-    upstream.erase(&aggregate);
+    aggregate.order.reports_disorder = true;
     // Behind final results the watermark lags by a window, and so would the aggregate's updates. Its own final results
     // wait for that watermark anyway.
     const auto suppresses = [&](const std::string& child) { return !parts_.at(child).suppression_store.empty(); };
     const bool is_suppressed = aggregate.windows && *aggregate.windows->has_final_sessions &&
                                std::ranges::any_of(aggregate.children, suppresses);
-    if (std::ranges::any_of(upstream, delays_results) && !delays_results(&aggregate) && !is_suppressed) return;
+    if (has_unwanted_delay(aggregate) && !delays_results(&aggregate) && !is_suppressed) return;
     order_sources(sources_among(ancestors_of(parts_, aggregate)));
-    aggregate.order.reports_disorder = true;
   }
 
   /// Records that only pass a repartition topic reach the output in the order of their time, for its readers.
@@ -209,8 +218,7 @@ class order_planner {
     const source_names sources = sources_among(before);
     const auto has_state = [](const node_spec* each) { return !each->stores.empty(); };
     if (sources.size() != 1 || !is_internal(*sources.begin()) || std::ranges::any_of(before, has_state)) return;
-    // Behind final results the watermark lags by a window.
-    if (std::ranges::none_of(upstream_of(parts_, sink), delays_results)) order_sources(sources);
+    if (!has_unwanted_delay(sink)) order_sources(sources);
   }
 
   /// The node that forwards the updates of this store.

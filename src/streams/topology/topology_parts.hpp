@@ -103,6 +103,8 @@ struct node_spec {
   serde_ptr input_value = {};
   /// Of the last node of a stream's aggregate: its results may depend on the order of the records.
   bool aggregates_in_order = false;
+  /// Of the source of a `repartition()` that the program has called, which sorts even if that delays the records.
+  bool is_explicit_repartition = false;
   node_order order = {};
   /// A table's `filter` or `map_values`, which forwards each update at once.
   bool changes_rows = false;

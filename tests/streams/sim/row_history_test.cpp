@@ -186,6 +186,113 @@ TEST_F(RowHistory, ARepartitionBeforeAnOutputSortsABacklog) {
   EXPECT_TRUE(std::ranges::is_sorted(written, {}, &text_record::timestamp_ms));
 }
 
+/// Every other order is paid, so the left join sends the results of a backlog out of order.
+class BehindALeftJoin : public RowHistory {
+ protected:
+  static constexpr int orders = 41;
+
+  stream<text, text> join_payments() {
+    for (int i = 0; i < orders; ++i) {
+      const text id = std::to_string(i);
+      cluster_.write("orders", {{id, id, past_ms_ + (i * 1'000L)}});
+      if (i % 2 == 0) cluster_.write("rows", {{id, "paid", past_ms_ + (i * 1'000L)}});
+    }
+    for (const char* topic : {"orders", "rows"}) cluster_.write(topic, {{"end", "end", past_ms_ + 300'000}});
+    return flow_.stream<text, text>("orders")
+        .left_join(flow_.stream<text, text>("rows"), describe_match, within(5s).grace(0s))
+        .filter([](const text& order) { return !order.starts_with("end"); });
+  }
+  static text shop_of(const text&) { return "shop"; }
+  void run_last_value(const stream<text, text>& of_shop) {
+    const auto take_last = [](const text&, const text& last) { return last; };
+    of_shop.group_by_key().reduce(take_last, {.name = "last"}).to_stream().to("out");
+    run();
+  }
+  void expect_last_order() {
+    ASSERT_FALSE(results().empty());
+    EXPECT_EQ(results().back(), "40:paid");
+    EXPECT_FALSE(app_.has_warned(older_record));
+  }
+};
+
+TEST_F(BehindALeftJoin, AReduceReportsOlderRecordsAndAdvisesARepartition) {
+  run_last_value(join_payments().select_key(shop_of));
+  EXPECT_TRUE(app_.has_warned(older_record));
+  EXPECT_TRUE(app_.has_warned("left or outer join of streams, call repartition() before it"));
+}
+
+TEST_F(BehindALeftJoin, ARepartitionSortsTheInputOfAReduce) {
+  run_last_value(join_payments().select_key(shop_of).repartition());
+  expect_last_order();
+}
+
+TEST_F(BehindALeftJoin, ARepartitionBeforeTheChangeOfTheKeySortsToo) {
+  run_last_value(join_payments().repartition().select_key(shop_of));
+  expect_last_order();
+}
+
+TEST_F(BehindALeftJoin, ARepartitionSortsAnOutput) {
+  join_payments().select_key(shop_of).repartition().to("out");
+  run();
+  const std::vector<text_record> written = cluster_.read("out");
+  EXPECT_EQ(written.size(), orders);
+  EXPECT_TRUE(std::ranges::is_sorted(written, {}, &text_record::timestamp_ms));
+}
+
+TEST_P(NewRows, AreReportedIfARecordOfTheirKeyHasPassedThem) {
+  cluster_.write("rows", {{"a", "old"}, {"b", "old"}});
+  run();
+  const std::int64_t changed_ms = cluster_.wall_ms();
+  cluster_.live(3s);
+  cluster_.write("orders", {{"a", "1"}});
+  cluster_.live(15s);
+  ASSERT_THAT(results(), ElementsAre("1:old"));
+  cluster_.write("rows", {{"b", "new", changed_ms}});
+  cluster_.live(15s);
+  EXPECT_FALSE(app_.has_warned("too late for a join"));
+  cluster_.write("rows", {{"a", "new", changed_ms}});
+  cluster_.live(15s);
+  EXPECT_TRUE(app_.has_warned("prices got 1 record too late for a join"));
+}
+
+/// An order's value is the time of its creation.
+class OrdersWithOwnTimes : public RowHistory {
+ protected:
+  stream<text, text> read_orders() {
+    const auto created_ms = [](const record_view& order, std::int64_t) {
+      return std::int64_t{std::stoll(text(as_text(*order.value)))};
+    };
+    return flow_.stream<text, text>("orders", {.timestamp_of = created_ms}).map_values([](const text&) {
+      return text("order");
+    });
+  }
+  /// One row is written between the orders' creation and their sending, and another after both.
+  void run_backlog(const stream<text, text>& orders) {
+    orders.left_join(flow_.table<text, text>("rows", {.name = "prices"}), describe_match).to("out");
+    run();
+    ASSERT_EQ(cluster_.close(app_), "");
+    const text created = std::to_string(cluster_.wall_ms());
+    cluster_.live(500ms);
+    cluster_.write("rows", {{"a", "before"}});
+    cluster_.live(1s);
+    cluster_.write("orders", {{"a", created}, {"b", created}});
+    cluster_.live(1s);
+    cluster_.write("rows", {{"b", "after"}});
+    run();
+  }
+};
+
+TEST_F(OrdersWithOwnTimes, FindARowThatWasWrittenBeforeThem) {
+  run_backlog(read_orders());
+  EXPECT_THAT(results(), ElementsAre("order:before", "order:none"));
+  EXPECT_FALSE(app_.has_warned("found no row"));
+}
+
+TEST_F(OrdersWithOwnTimes, AreReportedIfTheyMissALaterRowBehindARepartitionTopic) {
+  run_backlog(read_orders().repartition());
+  EXPECT_TRUE(app_.has_warned("although the key has a row that is up to"));
+}
+
 }  // namespace row_history
 }  // namespace
 }  // namespace moldau::streams

@@ -45,6 +45,26 @@ bool is_joined_without_versions(const topology_parts& parts, const store_spec& s
          });
 }
 
+/// Where the streams that join a table get their times from `timestamp_of`, while the table has Kafka's timestamps.
+struct extracted_times {
+  bool in_task = false;
+  /// A repartition topic doesn't keep a record's original timestamp.
+  bool before_topic = false;
+};
+
+extracted_times find_extracted_times(const topology_parts& parts, const std::string& store) {
+  const auto extracts_time = [](const node_spec* each) { return static_cast<bool>(each->source.timestamp_of); };
+  extracted_times out;
+  for (const auto& [name, join] : parts.nodes) {
+    if (join.joined_table.empty() || std::ranges::count(join.stores, store) == 0) continue;
+    if (std::ranges::any_of(upstream_of(parts, parts.at(join.joined_table)), extracts_time)) continue;
+    const auto in_task = std::ranges::count_if(ancestors_of(parts, join), extracts_time);
+    out.in_task |= in_task > 0;
+    out.before_topic |= std::ranges::count_if(upstream_of(parts, join), extracts_time) > in_task;
+  }
+  return out;
+}
+
 std::unique_ptr<state_store> make_store(const topology_parts& parts, const store_spec& what, const store_parts& from) {
   std::unique_ptr<state_store> store = what.make(from);
   const bool is_plain =
@@ -145,13 +165,20 @@ void task::keep_replaced_rows(const std::string& name, std::unique_ptr<state_sto
                            .complete_from_ms = complete_from_ms,
                            .watermark_ms = watermarks_.limit_of_store(name),
                            .wall_clock_ms = [this] { return around_.wall_clock_ms(); }});
+  const auto report_as = [&](late_kind kind) {
+    return [this, name, kind](std::int64_t by_ms) { around_.count_late(name, kind, by_ms); };
+  };
+  if (parts_.watermark_idle_ms) table->report_late_rows(report_as(late_kind::late_row));
   if (limits_later_rows(parts_, name)) {
-    table->limit_later_rows(
-        {.snapshot_until_ms = time_named(replaced + " snapshot").time_ms,
-         .gap_until_ms = time_named(replaced + " gap").time_ms,
-         .gap_seen_ms = time_named(replaced + " gap seen").time_ms,
-         .highest_ms = stream_time_ms_,
-         .report = [this, name](std::int64_t lead_ms) { around_.count_late(name, late_kind::later_row, lead_ms); }});
+    leading_table::history history{.snapshot_until_ms = time_named(replaced + " snapshot").time_ms,
+                                   .gap_until_ms = time_named(replaced + " gap").time_ms,
+                                   .gap_seen_ms = time_named(replaced + " gap seen").time_ms,
+                                   .highest_ms = stream_time_ms_,
+                                   .report = report_as(late_kind::later_row)};
+    const extracted_times streams = find_extracted_times(parts_, name);
+    if (streams.in_task) history.written_ms = [this] { return record_ != nullptr ? record_->timestamp_ms : -1; };
+    if (streams.before_topic) history.report_miss = report_as(late_kind::missed_row);
+    table->limit_later_rows(std::move(history));
   }
   store = std::move(table);
 }

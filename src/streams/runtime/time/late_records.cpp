@@ -12,7 +12,8 @@ constexpr std::chrono::minutes late_warning_interval{1};
 
 constexpr std::string_view mixed_input_remedy =
     "If another Streams application writes the input, its tasks mix their times in a backlog: give it edition 2027, "
-    "and call repartition() directly before its to(), with as many partitions as that topic has";
+    "and call repartition() directly before its to(), with as many partitions as that topic has, unless the topic "
+    "is joined as a table";
 
 std::string describe_late_records(late_kind kind, const std::string& number, std::int64_t lateness_ms,
                                   bool has_watermarks) {
@@ -32,7 +33,9 @@ std::string describe_late_records(late_kind kind, const std::string& number, std
     case late_kind::later_aggregate:
       return fmt::format(
           "processed {} after a later one of the same key, by up to {} ms. That is harmless for a sum, but a last "
-          "value may be outdated: a table with a history keeps the newest row in any order. {}",
+          "value may be outdated. If the step follows final results or a left or outer join of streams, call "
+          "repartition() before it, which sorts the records and delays them by up to a window. A table with a history "
+          "keeps the newest row in any order. {}",
           number, lateness_ms, mixed_input_remedy);
     case late_kind::later_row:
       return fmt::format(
@@ -42,6 +45,19 @@ std::string describe_late_records(late_kind kind, const std::string& number, std
           "join a table that is neither global nor computed from other tables, and give its topic a "
           "min.compaction.lag.ms that is longer than the stream's backlog",
           number, lateness_ms, has_watermarks ? "" : "Call use_watermarks() to get the rows of the records' times. ");
+    case late_kind::late_row:
+      return fmt::format(
+          "got {} too late for a join: a record of the same key that is up to {} ms newer had already been joined "
+          "without that change. If another Streams application writes the table's topic, remove the repartition() "
+          "before its to(), which holds the rows back, or compute the table in this application. Otherwise give the "
+          "table a history, and the join a grace period that covers the delay",
+          number, lateness_ms);
+    case late_kind::missed_row:
+      return fmt::format(
+          "found no row for {}, although the key has a row that is up to {} ms later. The stream's times come from "
+          "timestamp_of, and the table's are those at which its rows were written. If the records should find such "
+          "rows, give the table a timestamp_of that returns the time from which a row is valid, or join a global table",
+          number, lateness_ms);
   }
   return {};
 }
