@@ -255,6 +255,18 @@ TEST_P(NewRows, AreReportedIfARecordOfTheirKeyHasPassedThem) {
   EXPECT_TRUE(app_.has_warned("prices got 1 record too late for a join"));
 }
 
+TEST_F(RowHistory, ALeftJoinWarnsOfMissesOnlyIfNoRecordFindsARow) {
+  cluster_.create("others", 1);
+  cluster_.write("rows", {{"0", "row"}});
+  for (int i = 0; i < 30; ++i) cluster_.write("orders", {{std::to_string(i), "order"}});
+  const auto orders = flow_.stream<text, text>("orders");
+  for (const char* topic : {"rows", "others"})
+    orders.left_join(flow_.table<text, text>(topic), describe_match).to("out");
+  run();
+  EXPECT_TRUE(app_.has_warned("found no row in its table for 30 of 30"));
+  EXPECT_FALSE(app_.has_warned("found no row in its table for 29 of 30"));
+}
+
 /// An order's value is the time of its creation.
 class OrdersWithOwnTimes : public RowHistory {
  protected:

@@ -32,6 +32,8 @@ void warn_of_join_misses(const thread_services& with) {
   constexpr std::uint64_t misses_min = 20;
   for (const auto& [node, counts] : with.board.joins()) {
     if (counts.misses < misses_min || counts.misses * 2 < counts.lookups) continue;
+    // A left join expects misses, and one match shows that the keys of its sides agree.
+    if (with.plan.parts().at(node).wants_null_keys && counts.misses < counts.lookups) continue;
     if (!with.held->placements().is_new_warning("misses of " + node)) continue;
     with.warn(
         "the join {} found no row in its table for {} of {} records. If that is unexpected, compare the keys of "
