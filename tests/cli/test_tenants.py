@@ -11,7 +11,7 @@ import unittest
 import urllib.request
 from pathlib import Path
 
-from testbed.certificates import Authority
+from testbed.certificates import Authority, openssl
 from testbed.manifests import WITH_ACLS
 from testbed.node import Node
 from testbed.ports import free_ports
@@ -167,8 +167,10 @@ class Tenants(unittest.TestCase):
     def test_an_authority_near_its_end_is_named(self):
         authority = Authority(Path(self.enterContext(tempfile.TemporaryDirectory(prefix="moldau-authority-"))))
         lapsed = authority.folder / "lapsed.crt"
-        old = Authority(authority.folder, "old").issue("expired", "/CN=Test old", days=-1)
-        lapsed.write_text(old.certificate.read_text() + authority.certificate.read_text())
+        old, request = Authority(authority.folder, "old"), authority.folder / "old.csr"
+        openssl("x509", "-x509toreq", "-copy_extensions", "copy", "-in", old.certificate, "-key", old.key, "-out", request)
+        old.sign_aged(request, lapsed, days_ago=2, days_left=-1)
+        lapsed.write_text(lapsed.read_text() + authority.certificate.read_text())
         self.start(**{"listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,LOGIN:SSL,CONTROLLER:PLAINTEXT",
                       "ssl.keystore.type": "PEM", "ssl.keystore.location": authority.issue("node").pem,
                       "ssl.truststore.type": "PEM", "ssl.truststore.location": lapsed, "ssl.client.auth": "required"})
