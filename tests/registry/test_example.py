@@ -15,7 +15,9 @@ class Example(RegistryTest):
             broker, "consume", "orders", "-e", "--value-type", "registry", "--schema-registry", registry.url
         )
         self.assertEqual(read.lines, ['{"id":7,"state":"paid","note":"a gift"}'])
-        for program in (os.environ["MOLDAU_EXAMPLE"], os.environ["MOLDAU_BIN"]):
+        # conda-forge has no static Protobuf for the program.
+        programs = ["MOLDAU_EXAMPLE", *["MOLDAU_BIN"] * (os.environ.get("MOLDAU_CONDA") != "yes")]
+        for program in map(os.environ.get, programs):
             self.assertNotIn("libprotobuf", subprocess.check_output(["ldd", program], text=True))
 
 

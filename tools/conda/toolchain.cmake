@@ -15,7 +15,7 @@ set(MOLDAU_TOOLCHAIN_FLAGS --sysroot=${CMAKE_SYSROOT} --gcc-install-dir=${gcc} -
 # Before 2.34, glibc has threads and dlopen in separate libraries.
 set(CMAKE_CXX_FLAGS_INIT "\"--gcc-install-dir=${gcc}\" -isystem \"${toolchain}/include\" -pthread")
 foreach(kind EXE MODULE SHARED)
-  set(CMAKE_${kind}_LINKER_FLAGS_INIT "-fuse-ld=lld -Wl,--as-needed \"-L${toolchain}/lib\" \"-Wl,-rpath,${toolchain}/lib\" -ldl")
+  set(CMAKE_${kind}_LINKER_FLAGS_INIT "-fuse-ld=lld \"-L${toolchain}/lib\" \"-Wl,-rpath,${toolchain}/lib\" -ldl")
 endforeach()
 
 # Nothing but programs may come from this machine.
