@@ -294,7 +294,8 @@ class connect_planner {
       MOLDAU_TRY_ASSIGN(to.children.emplace_back(), plan(*each.type, false, given));
       if (has_entries) continue;
       const connect::schema& shape = to.children.back().shape;
-      const auto original = shape.parameter(original_name_parameter);
+      // A record that contains itself has no shape yet.
+      const auto original = shape ? shape.parameter(original_name_parameter) : std::nullopt;
       // A transform may have renamed the field since.
       const bool is_scrubbed = original && scrubbed_name(*original) == each.name.text();
       parts.fields.emplace_back(is_scrubbed ? *original : each.name.text(), shape);
