@@ -34,15 +34,16 @@ def make_root(root):
 
 
 def as_user(root, *words):
-    """The kernel ends everything together with the first process of its namespace."""
+    """The kernel ends everything with the first process of its namespace, which must keep its death signal."""
     cache = roots.CACHE / "without-root-cache"
     cache.mkdir(exist_ok=True)
     os.chown(cache, USER_ID, USER_ID)
     variables = {"PATH": roots.PATH, "HOME": f"/{HOME}", "MOLDAU_JOBS": os.environ.get("MOLDAU_JOBS", ""),
                  **dict.fromkeys(("SSL_CERT_FILE", "REQUESTS_CA_BUNDLE", "NODE_EXTRA_CA_CERTS"), CERTIFICATES)}
     return ["unshare", "--pid", "--kill-child", *roots.command_in(
-        root, "setpriv", f"--reuid={USER_ID}", f"--regid={USER_ID}", "--clear-groups", "env", "-i", "-C", f"/{HOME}",
-        *map("=".join, variables.items()), *words, shared={f"{HOME}/.cache": cache})]
+        root, "setpriv", f"--reuid={USER_ID}", f"--regid={USER_ID}", "--clear-groups", "--pdeathsig=keep",
+        "env", "-i", "-C", f"/{HOME}", *map("=".join, variables.items()), *words,
+        shared={f"{HOME}/.cache": cache})]
 
 
 class DevUpAsUser(DevUp):
