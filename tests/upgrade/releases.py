@@ -13,6 +13,8 @@ from testbed import ROOT, install
 COMPILER = "clang++-19"
 # These builds only have to write their data, so they save the optimiser's time.
 UNOPTIMISED = ("-DCMAKE_CXX_FLAGS_RELEASE=-O0", "-DCMAKE_EXE_LINKER_FLAGS_RELEASE=", "-DMOLDAU_PRECOMPILE=ON")
+# From 0.4 on, a Release build gives its cold code an -O of its own, which doesn't fit an unoptimised precompiled header.
+UNOPTIMISED_DEBUG = ("-DCMAKE_BUILD_TYPE=Debug", "-DCMAKE_CXX_FLAGS_DEBUG=-O0 -w")
 LIBRARIES = ("moldau_client_shared", "moldau_streams_shared")
 WORD_COUNT = "tests/streams/word_count.cpp"
 
@@ -125,11 +127,11 @@ RELEASES = (
     Release("052bb61", (0, 1), ("moldau",), UNOPTIMISED),
     Release("e22d06f", (0, 2), ("moldau", "connectors", *LIBRARIES), UNOPTIMISED, (WORD_COUNT,)),
     Release("4323cc81", (0, 3), ("moldau", "connectors", *LIBRARIES), UNOPTIMISED, (WORD_COUNT,)),
-    Release("793025f8", (0, 4), ("product", "parquet"), (), (
+    Release("793025f8", (0, 4), ("product", "parquet"), UNOPTIMISED_DEBUG, (
         WORD_COUNT, "docs/guide/examples/in_memory.cpp", "docs/guide/examples/transactions.cpp",
         "docs/guide/examples/coroutines.cpp", "docs/guide/streams/examples/page_views.cpp")),
-    Release("47a3b7bb", (0, 5), ("product", "parquet", "python_binding"), (), RECENT_PROGRAMS),
-    Release("0ebcaebb", (0, 6), ("product", "parquet", "python_binding"), (), RECENT_PROGRAMS),
+    Release("47a3b7bb", (0, 5), ("product", "parquet", "python_binding"), UNOPTIMISED_DEBUG, RECENT_PROGRAMS),
+    Release("0ebcaebb", (0, 6), ("product", "parquet", "python_binding"), UNOPTIMISED_DEBUG, RECENT_PROGRAMS),
     Release("8bb30d81", (0, 7), ("product", "parquet", "python_binding"), (), RECENT_PROGRAMS),
 )
 
