@@ -29,9 +29,10 @@ from bench.streams_passes import (MB, PEERS, PROPERTIES, UNCACHED, Input, bench_
 
 # With the commit interval that Kafka Streams takes for this guarantee.
 EXACTLY_ONCE = {"processing.guarantee": "exactly_once_v2", "commit.interval.ms": 100}
-# The clients' usual buffers fill as the machine's load has it, by more than a small budget for state.
-SMALL_BUFFERS = {"producer.buffer.memory": 2 * MB, "consumer.fetch.max.bytes": MB,
-                 "consumer.queued.max.messages.kbytes": 1024, "buffered.records.per.partition": 1000}
+# The clients' buffers fill as the machine's load has it, so larger ones differ between two passes by several MiB.
+# A fetch brings one batch of the input. The producer still has room for the changelog's share of a budget of 16 MiB.
+SMALL_BUFFERS = {"producer.buffer.memory": MB, "consumer.fetch.max.bytes": MB // 8,
+                 "consumer.queued.max.messages.kbytes": 128, "buffered.records.per.partition": 100}
 
 
 @dataclasses.dataclass(frozen=True)
