@@ -168,6 +168,8 @@ rt::task<result<void>> stream_thread::work() {
   table_loader tables(with_, tasks_, *consumer_, *admin_);
   bool is_busy = false;
   while (!stopping_.stop_requested()) {
+    // A poll may finish without suspending. Take the delivery reports, or the sent results would keep all their input.
+    if (!sender_->is_idle()) co_await with_.home.sleep_for({});
     MOLDAU_CO_TRY(co_await read(is_busy || tables.is_awaited()));
     MOLDAU_CO_TRY(co_await update_membership());
     if (!session_->is_safe(with_.home.now())) co_await session_->refresh();
