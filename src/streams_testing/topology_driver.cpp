@@ -12,6 +12,7 @@
 #include "streams/runtime/task/task.hpp"
 #include "streams/state/big_endian.hpp"
 #include "streams/topology/serde_topics.hpp"
+#include "streams/topology/step_names.hpp"
 
 namespace moldau::streams_testing {
 namespace {
@@ -120,7 +121,9 @@ class topology_driver::impl final : streams::task_surroundings, streams::record_
   };
 
   void warn_once(const std::string& warning) {
-    if (warned_.insert(warning).second) fmt::print(stderr, "WARN {}: {}\n", options_.application_id, warning);
+    if (!warned_.insert(warning).second) return;
+    fmt::print(stderr, "WARN {}: {}\n", options_.application_id,
+               streams::explain_step_names(streams::describe_steps(flow_->parts()), warning));
   }
 
   [[nodiscard]] bool may_write(std::string_view topic) const {

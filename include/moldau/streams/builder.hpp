@@ -47,6 +47,9 @@ struct builder_options {
   std::optional<bool> require_repartition = {};
   /// It is a read error if `timestamp_of` returns a time more than an hour ahead of the machine's clock.
   std::optional<bool> refuse_future_times = {};
+  /// With watermarks, joins and cogroups read their topics through repartition topics. So those topics may have any
+  /// partitioners and any numbers of partitions.
+  std::optional<bool> repartition_joins = {};
 };
 
 /// For the constructor of `builder`. An unknown edition is a mistake of the topology.

@@ -23,9 +23,10 @@ Typed = Union[type[V], Rows[V]]
 class Builder:
     """Describes what an application does: Kafka's StreamsBuilder. Use it on one thread at a time.
 
-    `edition=2027` turns on `watermarks`, `load_tables_first`, `require_grace`, `require_repartition` and
-    `refuse_future_times`. It makes exactly-once the default `guarantee` of the application, and state refuses a value
-    that would lose its type. A setting that you pass wins. Without an edition, the defaults are Kafka Streams'.
+    `edition=2027` turns on `watermarks`, `load_tables_first`, `repartition_joins`, `require_grace`,
+    `require_repartition` and `refuse_future_times`. It makes exactly-once the default `guarantee` of the application, and
+    state refuses a value that would lose its type. A setting that you pass wins. Without an edition, the defaults are
+    Kafka Streams'.
 
     `key` and `value` are the serdes of every topic and result that names none. Mistakes in the graph, such as a name
     that is used twice, are raised when an application or a driver starts.
@@ -37,11 +38,11 @@ class Builder:
     def __init__(self, *, edition: int | None = None, key: SerdeLike = TEXT, value: SerdeLike = JSON,
                  canonical_keys: bool = True, watermarks: bool | None = None, load_tables_first: bool | None = None,
                  require_grace: bool | None = None, require_repartition: bool | None = None,
-                 refuse_future_times: bool | None = None) -> None:
+                 refuse_future_times: bool | None = None, repartition_joins: bool | None = None) -> None:
         if edition is not None and not isinstance(edition, int):
             raise TypeError(f"an edition is a year, such as 2027, not {edition!r}")
         native = _native.topology(canonical_keys, edition or 0, watermarks, load_tables_first, require_grace,
-                                  require_repartition, refuse_future_times)
+                                  require_repartition, refuse_future_times, repartition_joins)
         self._graph = Graph(Formats(as_serde(key, TEXT), as_serde(value, JSON)), native, bool(edition))
         self._settings: dict[tuple[str, ...], tuple[Formats, OffsetReset, Function | None]] = {}
 

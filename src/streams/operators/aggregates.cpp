@@ -8,6 +8,8 @@
 #include "moldau/streams/steps.hpp"
 #include "streams/operators/cogroup_nodes.hpp"
 #include "streams/operators/empty_groups.hpp"
+#include "streams/operators/order_probe.hpp"
+#include "streams/operators/producer_jitter.hpp"
 #include "streams/operators/skipped_rows.hpp"
 #include "streams/operators/table_state.hpp"
 #include "streams/runtime/task/failures.hpp"
@@ -26,6 +28,7 @@ class stream_aggregator final : public processor {
   void init() override {
     rows_ = std::make_unique<typed_rows>(here().store<key_value_store>(state_.store), how_.key, how_.value);
     node_ = &as_operator_context(here());
+    if (state_.probed_values && node_->reports_later_aggregates()) probe_.emplace(how_, state_.probed_values);
   }
 
   void process(const untyped_record& in) override {
@@ -39,11 +42,14 @@ class stream_aggregator final : public processor {
       out.old_value = old_->get();
     }
     if (found) {
-      if (stored_ms > in.timestamp_ms) node_->note_later_aggregate(stored_ms - in.timestamp_ms);
+      const std::int64_t lead_ms = stored_ms - in.timestamp_ms;
+      if (lead_ms > producer_jitter_ms && (!probe_ || probe_->may_depend_on_order(aggregate_->get(), in)))
+        node_->note_later_aggregate(lead_ms);
       out.timestamp_ms = std::max(in.timestamp_ms, stored_ms);
     } else if (how_.begin) {
       how_.begin(*aggregate_);
     }
+    if (probe_) probe_->remember(in);
     how_.add(*aggregate_, in);
     out.value = aggregate_->get();
     if (rows_->apply(out, here(), in.timestamp_ms)) forward(out);
@@ -56,6 +62,7 @@ class stream_aggregator final : public processor {
   std::unique_ptr<any_value> aggregate_;
   std::unique_ptr<any_value> old_;
   operator_context* node_ = nullptr;
+  std::optional<order_probe> probe_;
 };
 
 /// If the function of `group_by` fails for one of an update's two rows, the other still counts.
@@ -240,6 +247,8 @@ table_position add_aggregator(const flow_position& from, const std::string& node
   options.apply_to(spec);
   from.in->add_store(std::move(spec));
   const auto state = std::make_shared<table_state>(table_state{.store = store});
+  // Only with an edition, since the probe calls the program's function more often.
+  if (from.in->parts().is_exactly_once_by_default) state->probed_values = from.value;
   from.in->add_processor(node, [how, state] { return std::make_unique<Aggregator>(how, *state); }, {from.node},
                          {store});
   const auto added = from.in->parts().nodes.find(node);

@@ -103,7 +103,6 @@ class subscription_sender final : public processor {
     };
 
     if (join_.kind == join_kind::inner && new_key == nullptr) {
-      if (in.value != nullptr) here().drop("its foreign key is null");
       if (old_key != nullptr || is_old_key_unknown) send(old_key, subscription_kind::unsubscribe_and_respond);
       return;
     }
@@ -424,6 +423,7 @@ table_position join_by_foreign_key(const table_position& left, const table_posit
                                                                               .subscription_store = names.store});
   // All topics of the right table must put a key into the same partition.
   copartition(in, right.at.node, right.at.node);
+  if (!plan->join.right_partition_of) partition_for_lookups(in, right.at.node);
 
   const sink_spec subscriptions = subscription_sink_of(*plan, names.subscription_topic);
   in.add_internal_topic({.name = subscriptions.topic, .partitioned_like = right.at.node});

@@ -11,8 +11,12 @@ namespace moldau::streams {
 [[nodiscard]] flow_position gather_for_join(const flow_position& from, const std::string& name,
                                             const serde_ptr& common);
 
-/// Both sides are read by the same tasks, so their topics need equally many partitions.
+/// Both sides are read by the same tasks, so their topics need equally many partitions, and one partitioner. With
+/// `builder_options::repartition_joins`, the application ensures both.
 void copartition(topology& in, const std::string& left_node, const std::string& right_node);
+
+/// The same setting puts this table's rows where the application's partitioner sends their keys.
+void partition_for_lookups(topology& in, const std::string& table_node);
 
 /// Results for records without a key: topics before this node let them pass.
 void want_null_keys(topology& in, const std::string& node);

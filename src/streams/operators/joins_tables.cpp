@@ -44,10 +44,11 @@ class row_joiner final : public processor {
   void process(const untyped_record& in) override {
     if (in.value == nullptr) return here().drop("its value is null");
     const void* key = choose_ ? choose_(in, *chosen_) : in.key;
-    if (key == nullptr && !may_miss_) return here().drop("its key is null");
+    // A null foreign key only has no row.
+    if (key == nullptr && !may_miss_ && !choose_) return here().drop("its key is null");
     std::int64_t timestamp_ms = -1;
     const bool found = key != nullptr && reader_->get_as_of(key, in.timestamp_ms, *row_, timestamp_ms);
-    if (counts_ != nullptr && key != nullptr) {
+    if (counts_ != nullptr && (key != nullptr || !may_miss_)) {
       ++counts_->lookups;
       if (!found) ++counts_->misses;
     }
@@ -280,8 +281,8 @@ flow_position join_table(const flow_position& left, const table_position& right,
   check_builders(left, right.at);
   const bool may_miss = kind != join_kind::inner;
   flow_position at = gather_for_join(left, name.empty() ? left.node : name, common_key_serde({left, right.at}));
-  load_joined_table_first(in, at.node, right.at.node);
   copartition(in, at.node, right.at.node);
+  load_joined_table_first(in, at.node, right.at.node);
   const std::string node = name_step(in, may_miss ? "KSTREAM-LEFTJOIN-" : "KSTREAM-JOIN-", std::move(name));
   processor_supplier make = [rows = right.rows, how, may_miss] {
     return std::make_unique<row_joiner>(rows, how, may_miss, key_chooser(), nullptr);

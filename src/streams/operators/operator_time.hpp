@@ -45,7 +45,7 @@ struct group_emptiness {
 };
 
 /// How a record has missed the result that it would have had in the order of time.
-enum class late_kind : std::uint8_t { dropped, out_of_order, later_aggregate, later_row, late_row, missed_row };
+enum class late_kind : std::uint8_t { dropped, out_of_order, later_aggregate, later_row, late_row };
 
 /// The part of a node's context that only the library's operators use.
 class operator_context : public context {
@@ -97,6 +97,10 @@ class operator_context : public context {
   virtual void note_later_row(std::int64_t lead_ms) = 0;
   /// An aggregate, a table or a processor already has a record of the current key that is this much later.
   virtual void note_later_aggregate(std::int64_t lead_ms) = 0;
+  /// Whether those calls have an effect.
+  [[nodiscard]] virtual bool reports_later_aggregates() const = 0;
+  /// With global tables: the wall clock's time at the task's first start. Without watermarks, at its latest start.
+  [[nodiscard]] virtual std::int64_t first_start_ms() const = 0;
   /// Calls `work` once, when the current record or punctuation has reached all nodes. Nodes take their turns in the
   /// topology's order, and each may have one call pending. `work` must not throw.
   virtual void call_after_record(std::function<void()> work) = 0;

@@ -94,8 +94,11 @@ std::string name_step(topology& in, std::string_view prefix, std::string name) {
 flow_position read_stream(const std::shared_ptr<topology>& in, source_spec source, std::string name, const void* type) {
   name = name_step(*in, "KSTREAM-SOURCE-", std::move(name));
   const flow_position here{.in = in, .node = name, .key = source.key, .value = source.value};
+  std::vector<std::string> topics = source.topics;
+  if (topics.size() == 1 && in->parts().input_copies.contains(topics.front()))
+    topics.front() = in->parts().input_copies.at(topics.front());
   for (const auto& [other, node] : in->parts().nodes) {
-    if (node.kind != node_kind::source || node.source.topics != source.topics || node.source_type == nullptr) continue;
+    if (node.kind != node_kind::source || node.source.topics != topics || node.source_type == nullptr) continue;
     if (node.source.pattern != source.pattern) continue;
     if (node.source_type != type) {
       in->add_mistake(fmt::format("topic {} is read as two different types",

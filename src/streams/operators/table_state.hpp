@@ -19,6 +19,8 @@ struct table_state {
   bool deletes_skipped_rows = false;
   /// As in `node_spec`.
   bool counts_group_members = false;
+  /// Of a stream's aggregate that may use an `order_probe`: the serde of its input.
+  serde_ptr probed_values = {};
 };
 
 /// A table whose node keeps its rows in a store, or can: sources of tables make theirs when it is needed.

@@ -19,21 +19,38 @@ namespace {
 /// If it finds no row, `get_as_of` gives the time of the row's deletion, as far as the store knows it.
 class stored_reader final : public row_reader {
  public:
-  stored_reader(key_value_store& in, const serde_ptr& key, serde_ptr value)
-      : rows_(in, key, std::move(value)), key_(key), deletions_(dynamic_cast<const deletion_times*>(&in)) {}
+  stored_reader(key_value_store& in, const serde_ptr& key, serde_ptr value, const operator_context& node)
+      : in_(in), rows_(in, key, std::move(value)), key_(key), node_(node) {}
   bool get(const void* key, any_value& into, std::int64_t& timestamp_ms) override {
     return rows_.get(key, into, timestamp_ms);
   }
   bool get_as_of(const void* key, std::int64_t time_ms, any_value& into, std::int64_t& timestamp_ms) override {
-    if (rows_.get_as_of(key, time_ms, into, timestamp_ms)) return true;
-    if (deletions_ != nullptr) timestamp_ms = deletions_->deletion_ms(*key_.write(key));
-    return false;
+    const bool is_found = rows_.get_as_of(key, time_ms, into, timestamp_ms);
+    if (lookups_ != nullptr && lookups_->is_watched()) note_lookup(*key_.write(key), time_ms, is_found);
+    if (deletions_ == nullptr) return is_found;
+    if (!is_found) {
+      timestamp_ms = deletions_->deletion_ms(*key_.write(key));
+    } else if (timestamp_ms <= node_.first_start_ms() && deletions_->has_only_first_rows()) {
+      // As in a table that is loaded first, these rows are valid for all earlier records.
+      timestamp_ms = std::min(timestamp_ms, time_ms);
+    }
+    return is_found;
   }
 
  private:
+  void note_lookup(bytes_view key, std::int64_t time_ms, bool is_found) {
+    // The join itself reports the later row of a table without versions.
+    const bool has_newest = deletions_ == nullptr && lookups_->has_gap() && in_.get(key, newest_);
+    lookups_->note_lookup(key, time_ms, is_found, has_newest ? newest_.timestamp_ms : -1);
+  }
+
+  key_value_store& in_;
   typed_rows rows_;
   value_writer key_;
-  const deletion_times* deletions_;
+  const operator_context& node_;
+  const deletion_times* deletions_ = dynamic_cast<const deletion_times*>(&in_);
+  row_lookups* lookups_ = dynamic_cast<row_lookups*>(&in_);
+  stored_value newest_;
 };
 
 class leading_reader final : public row_reader {
@@ -285,7 +302,7 @@ std::unique_ptr<row_reader> stored_table::read_from(context& node) const {
   if (auto* const leading = dynamic_cast<leading_table*>(&store)) {
     return std::make_unique<leading_reader>(*leading, key_, value_);
   }
-  return std::make_unique<stored_reader>(store, key_, value_);
+  return std::make_unique<stored_reader>(store, key_, value_, as_operator_context(node));
 }
 
 std::optional<std::int64_t> stored_table::history_ms() const {

@@ -15,8 +15,8 @@ std::size_t hash_of_deleted_key(bytes_view key) {
 
 }  // namespace
 
-table_with_deletions::table_with_deletions(std::unique_ptr<state_store> table)
-    : table_(std::move(table)), rows_(dynamic_cast<key_value_store&>(*table_)) {}
+table_with_deletions::table_with_deletions(std::unique_ptr<state_store> table, bool is_global)
+    : table_(std::move(table)), rows_(dynamic_cast<key_value_store&>(*table_)), has_only_first_rows_(is_global) {}
 
 std::int64_t table_with_deletions::deletion_ms(bytes_view key) const {
   const std::size_t hash = hash_of_deleted_key(key);
@@ -28,13 +28,19 @@ std::int64_t table_with_deletions::deletion_ms(bytes_view key) const {
 }
 
 void table_with_deletions::put(bytes_view key, std::optional<bytes_view> value, std::int64_t timestamp_ms) {
-  if (!value) add_deletion(key, timestamp_ms);
+  check_update(key, timestamp_ms);
+  note_update(key, !value, timestamp_ms);
   rows_.put(key, value, timestamp_ms);
 }
 
 void table_with_deletions::restore(const changelog_record& from) {
-  if (!from.value) add_deletion(from.key, from.timestamp_ms);
+  note_update(from.key, !from.value, from.timestamp_ms);
   rows_.restore(from);
+}
+
+void table_with_deletions::note_update(bytes_view key, bool is_deletion, std::int64_t time_ms) {
+  if (has_only_first_rows_ && rows_.get(key, old_row_)) has_only_first_rows_ = false;
+  if (is_deletion) add_deletion(key, time_ms);
 }
 
 void table_with_deletions::add_deletion(bytes_view key, std::int64_t time_ms) {

@@ -27,6 +27,9 @@ class read_only_store final : public key_value_store, public deletion_times {
   [[nodiscard]] std::int64_t deletion_ms(bytes_view key) const override {
     return deletions_ == nullptr ? -1 : deletions_->deletion_ms(key);
   }
+  [[nodiscard]] bool has_only_first_rows() const override {
+    return deletions_ != nullptr && deletions_->has_only_first_rows();
+  }
 
  private:
   [[noreturn]] void refuse_write() const {

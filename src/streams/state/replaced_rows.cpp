@@ -4,7 +4,6 @@
 #include <cstddef>
 #include <utility>
 
-#include "streams/operators/producer_jitter.hpp"
 #include "streams/state/storage.hpp"
 #include "streams/state/timed_store.hpp"
 
@@ -17,7 +16,6 @@ constexpr std::int64_t replaced_rows_margin_ms = 3'600'000;
 /// One of these follows each replaced value.
 constexpr std::byte row_updated_mark{0};
 constexpr std::byte row_deleted_mark{1};
-constexpr std::size_t remembered_lookups = 4'096;
 
 }  // namespace
 
@@ -57,44 +55,34 @@ void leading_table::limit_later_rows(history of) {
   history_.emplace(std::move(of));
 }
 
-void leading_table::report_late_rows(std::function<void(std::int64_t lateness_ms)> report) {
-  report_late_row_ = std::move(report);
-  lookups_.resize(remembered_lookups);
-}
-
-void leading_table::note_lookup(bytes_view key, std::int64_t time_ms) {
-  oldest_lookup_ms_ = std::min(oldest_lookup_ms_, time_ms);
-  if (lookups_.empty()) return;
-  const std::size_t hash = std::hash<std::string_view>()(as_text(key));
-  key_lookup& known = lookups_[hash % remembered_lookups];
-  if (known.hash != hash || known.time_ms < time_ms) known = {.hash = hash, .time_ms = time_ms};
-}
-
-void leading_table::check_for_late_row(bytes_view key, std::int64_t row_ms) {
-  if (lookups_.empty()) return;
-  const std::size_t hash = std::hash<std::string_view>()(as_text(key));
-  const key_lookup& known = lookups_[hash % remembered_lookups];
-  if (known.hash == hash && known.time_ms - row_ms > producer_jitter_ms) report_late_row_(known.time_ms - row_ms);
-}
-
 bool leading_table::end_snapshot() {
   if (!history_ || history_->snapshot_until_ms >= 0) return false;
   history_->snapshot_until_ms = std::max<std::int64_t>(std::min(history_->highest_ms, start_ms_), 0);
   return true;
 }
 
-void leading_table::note_gap(std::int64_t time_ms) {
-  if (!history_) return;
+void leading_table::note_gap(std::int64_t time_ms, std::int64_t now_ms) {
+  if (!history_) return row_lookups::note_gap(time_ms, now_ms);
   history_->gap_until_ms = std::max(history_->gap_until_ms, time_ms);
-  history_->gap_seen_ms = times_.wall_clock_ms();
+  history_->gap_seen_ms = now_ms;
 }
 
 bool leading_table::get_as_of(bytes_view key, std::int64_t time_ms, stored_value& into) {
   end_snapshot();
-  note_lookup(key, time_ms);
+  oldest_lookup_ms_ = std::min(oldest_lookup_ms_, time_ms);
+  std::int64_t next_ms = -1;
+  const bool is_found = find_row(key, time_ms, into, next_ms);
+  // A table that follows the stream's time may have yet to read a row that was written before the record.
+  const bool awaits_row = !is_found && history_ && history_->written_ms;
+  note_lookup(key, awaits_row ? std::max(time_ms, history_->written_ms()) : time_ms, is_found, next_ms);
+  return is_found;
+}
+
+bool leading_table::find_row(bytes_view key, std::int64_t time_ms, stored_value& into, std::int64_t& next_ms) {
   const bool has_row = rows_.get(key, into);
   if (has_row && into.timestamp_ms <= time_ms) return true;
   const std::optional<std::int64_t> replaced_ms = get_replaced(key, time_ms, into);
+  next_ms = replaced_ms.value_or(has_row ? into.timestamp_ms : -1);
   if (replaced_ms && into.timestamp_ms <= time_ms) {
     if (history_ && into.timestamp_ms < history_->gap_until_ms && *replaced_ms <= history_->gap_seen_ms)
       history_->report(*replaced_ms - time_ms);
@@ -115,9 +103,7 @@ bool leading_table::takes_later_row(bytes_view key, std::int64_t time_ms, std::i
   const bool has_expired = !is_of_snapshot && time_ms < retention_.timed_contents().oldest_ms;
   if ((is_of_snapshot && has_changed) || has_expired || row_ms <= history_->gap_seen_ms)
     history_->report(row_ms - time_ms);
-  if (is_of_snapshot || has_expired || is_written_before) return true;
-  if (history_->report_miss) history_->report_miss(row_ms - time_ms);
-  return false;
+  return is_of_snapshot || has_expired || is_written_before;
 }
 
 std::optional<std::int64_t> leading_table::get_replaced(bytes_view key, std::int64_t time_ms, stored_value& into) {
@@ -145,7 +131,7 @@ bool leading_table::was_deleted(bytes_view key, std::int64_t time_ms) {
 }
 
 void leading_table::put(bytes_view key, std::optional<bytes_view> value, std::int64_t timestamp_ms) {
-  check_for_late_row(key, timestamp_ms);
+  check_update(key, timestamp_ms);
   const bool has_row = rows_.get(key, old_row_);
   if (history_) history_->highest_ms = std::max(history_->highest_ms, timestamp_ms);
   // In a replay, both stores may already have this update.

@@ -6,9 +6,9 @@
 #include <optional>
 #include <string>
 #include <string_view>
-#include <vector>
 
 #include "moldau/streams/stores.hpp"
+#include "streams/state/row_lookups.hpp"
 #include "streams/state/timed_store.hpp"
 
 namespace moldau::streams {
@@ -25,7 +25,7 @@ inline constexpr std::int64_t new_row_tolerance_ms = 200;
 
 /// The store of a table that may run ahead of the streams that join it. It keeps each replaced row until those streams
 /// have passed it. Unlike in a versioned store, every update replaces the row, and the table's changelog stays plain.
-class leading_table final : public key_value_store {
+class leading_table final : public key_value_store, public row_lookups {
  public:
   struct times {
     /// The task commits it with its offsets.
@@ -48,10 +48,8 @@ class leading_table final : public key_value_store {
     std::int64_t highest_ms;
     /// Called when a record may have missed the row of its time. The row that was there instead is this much later.
     std::function<void(std::int64_t lead_ms)> report;
-    /// For a stream with `timestamp_of`: the current record's own Kafka timestamp, or -1.
+    /// For a stream with `timestamp_of`: the Kafka timestamp of the current input record, or -1.
     std::function<std::int64_t()> written_ms = {};
-    /// For such a stream behind a repartition topic: called when a record misses a row that is this much later.
-    std::function<void(std::int64_t lead_ms)> report_miss = {};
   };
 
   /// `table` is a key-value store.
@@ -60,12 +58,9 @@ class leading_table final : public key_value_store {
   /// From now on, a key without a row at a record's time gives its next row, and only if that belongs to the first
   /// snapshot or is within `new_row_tolerance_ms` of the record's time or of `history::written_ms`.
   void limit_later_rows(history of);
-  /// From now on, `report` is called for an update that is this much older than a recent lookup of its key.
-  void report_late_rows(std::function<void(std::int64_t lateness_ms)> report);
   /// The table has all rows that existed at the task's start. Returns true if that was the application's first start.
   bool end_snapshot();
-  /// Records are missing in the table's topic before one with this time, as after compaction.
-  void note_gap(std::int64_t time_ms);
+  void note_gap(std::int64_t time_ms, std::int64_t now_ms) override;
 
   /// The row that the key had at that time. If that isn't known, its newest row, or as `limit_later_rows` says.
   bool get_as_of(bytes_view key, std::int64_t time_ms, stored_value& into);
@@ -81,13 +76,8 @@ class leading_table final : public key_value_store {
  private:
   static constexpr std::int64_t no_lookup_ms = INT64_MAX;
 
-  struct key_lookup {
-    std::size_t hash = 0;
-    std::int64_t time_ms = -1;
-  };
-
-  void note_lookup(bytes_view key, std::int64_t time_ms);
-  void check_for_late_row(bytes_view key, std::int64_t row_ms);
+  /// Sets `next_ms` to the time of the key's next change, if it has one.
+  bool find_row(bytes_view key, std::int64_t time_ms, stored_value& into, std::int64_t& next_ms);
   /// Reads the key's first row that was replaced after `time_ms`, and returns when that happened.
   [[nodiscard]] std::optional<std::int64_t> get_replaced(bytes_view key, std::int64_t time_ms, stored_value& into);
   /// Whether a record gets the key's next row, which has the time `row_ms`.
@@ -102,10 +92,6 @@ class leading_table final : public key_value_store {
   stored_value old_row_;
   std::optional<history> history_;
   std::int64_t start_ms_ = times_.wall_clock_ms();
-
-  std::function<void(std::int64_t lateness_ms)> report_late_row_;
-  /// The highest times of recent lookups, by the hashes of their keys. Empty if late rows aren't reported.
-  std::vector<key_lookup> lookups_;
 
   /// The lowest time of the lookups since the last expiry.
   std::int64_t oldest_lookup_ms_ = no_lookup_ms;

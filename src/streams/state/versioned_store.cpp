@@ -11,6 +11,7 @@
 
 #include "moldau/streams/processor.hpp"
 #include "streams/state/big_endian.hpp"
+#include "streams/state/row_lookups.hpp"
 #include "streams/state/saturated.hpp"
 #include "streams/state/snapshot_rows.hpp"
 #include "streams/state/storage.hpp"
@@ -65,7 +66,7 @@ std::optional<bytes_view> version_value_of(bytes_view stored) {
   return stored.front() == version_has_value ? std::optional(stored.subspan(1)) : std::nullopt;
 }
 
-class versioned_rows final : public versioned_store {
+class versioned_rows final : public versioned_store, public row_lookups {
  public:
   versioned_rows(const store_parts& parts, std::string name, std::int64_t history_ms)
       : parts_(parts), name_(std::move(name)), history_ms_(history_ms) {
@@ -138,6 +139,7 @@ class versioned_rows final : public versioned_store {
   put_outcome put_version(bytes_view key, std::optional<bytes_view> value, std::int64_t timestamp_ms) override {
     if (timestamp_ms < 0) throw record_refused(fmt::format("a version in store {} needs a timestamp", name_));
     if (timestamp_ms < history_start_ms()) return put_outcome::too_old;
+    check_update(key, timestamp_ms);
     const bool is_latest = !has_version_after(key, timestamp_ms);
     *time_ms_ = std::max(*time_ms_, parts_.limit_to_watermark(timestamp_ms));
     if (!has_state_row_) save_state();

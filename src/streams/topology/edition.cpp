@@ -24,6 +24,7 @@ struct edition_defaults {
   bool require_grace = false;
   bool require_repartition = false;
   bool refuse_future_times = false;
+  bool repartition_joins = false;
 };
 
 /// A released edition never changes. The first row is for programs without one.
@@ -35,7 +36,8 @@ constexpr std::array<edition_defaults, 2> editions{{
      .load_tables_first = true,
      .require_grace = true,
      .require_repartition = true,
-     .refuse_future_times = true},
+     .refuse_future_times = true,
+     .repartition_joins = true},
 }};
 
 /// The topics of others whose records reach the node, also through internal topics.
@@ -82,6 +84,7 @@ void choose_defaults(topology& in, const builder_options& options) {
   parts.requires_grace = options.require_grace.value_or(edition->require_grace);
   parts.requires_repartition = options.require_repartition.value_or(edition->require_repartition);
   parts.refuses_future_times = options.refuse_future_times.value_or(edition->refuse_future_times);
+  parts.repartitions_joins = options.repartition_joins.value_or(edition->repartition_joins);
   if (options.watermarks.value_or(edition->watermarks)) in.use_watermarks(default_idle_time);
 }
 
@@ -107,7 +110,7 @@ void load_joined_table_first(topology& in, const std::string& stream_node, const
   for (const std::string& topic : input_topics_of(parts, table_node)) {
     const auto table = parts.table_topics.find(topic);
     if (table == parts.table_topics.end() || !table->second.may_load_first || of_stream.contains(topic)) continue;
-    if (meets_other_input(parts, topic, table_node)) load_first(in, topic);
+    if (parts.input_copies.contains(topic) || meets_other_input(parts, topic, table_node)) load_first(in, topic);
   }
 }
 

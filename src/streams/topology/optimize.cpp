@@ -72,7 +72,7 @@ void topology::optimize() {
   for (const std::string& name : names) {
     const auto node = parts_->nodes.find(name);
     if (node == parts_->nodes.end()) continue;
-    if (!node->second.table_topic.empty()) {
+    if (!node->second.table_topic.empty() && !parts_->is_internal(node->second.table_topic)) {
       for (const std::string& store : node->second.stores) {
         store_spec& spec = parts_->stores.at(store);
         if (!holds_replaced_rows(spec)) spec.source_topic = node->second.table_topic;

@@ -10,6 +10,7 @@
 #include "base/topic_name.hpp"
 #include "moldau/streams/table_joins.hpp"
 #include "streams/state/versioned_store.hpp"
+#include "streams/topology/step_names.hpp"
 #include "streams/topology/time_order.hpp"
 #include "streams/topology/topology_parts.hpp"
 
@@ -229,7 +230,12 @@ void topology::send_late_records_to(std::string topic) {
 }
 
 void load_first(topology& in, std::string topic) {
-  in.parts().topics_loaded_first.insert(std::move(topic));
+  topology_parts& parts = in.parts();
+  if (const auto copy = parts.input_copies.find(topic); copy != parts.input_copies.end()) {
+    parts.repartitioned_tables[copy->second] = std::move(topic);
+  } else {
+    parts.topics_loaded_first.insert(std::move(topic));
+  }
   plan_time_order(in);
 }
 
@@ -251,7 +257,8 @@ result<void> topology::check() const {
                 fmt::format("{} reads {}, so late records would be read again without end", name, late));
   }
   if (!parts_->mistakes.empty())
-    return fail(errc::invalid_argument, fmt::format("{}", fmt::join(parts_->mistakes, "\n")));
+    return fail(errc::invalid_argument,
+                explain_step_names(describe_steps(*parts_), fmt::format("{}", fmt::join(parts_->mistakes, "\n"))));
   for (const std::string& topic : parts_->topics_loaded_first) MOLDAU_TRY(check_loaded_first(*parts_, topic));
   return {};
 }

@@ -77,7 +77,7 @@ struct node_spec {
   /// Of a typed stream's source: says which types its values have.
   const void* source_type = nullptr;
   sink_spec sink = {};
-  /// Of a table that a topic of others updates: that topic.
+  /// Of a table that a topic of others updates: that topic, or its entry in `input_copies`.
   std::string table_topic = {};
   /// A repartition topic's filter drops records without a key if this is set and `*drops_null_keys` is true.
   std::shared_ptr<bool> drops_null_keys = {};
@@ -183,7 +183,9 @@ struct topology_parts {
   std::map<std::string, internal_topic, std::less<>> internal_topics;
   /// The repartition topics of tables that are loaded first, each with the topic that fills it: see `table_loader`.
   std::map<std::string, std::string, std::less<>> repartitioned_tables;
-  /// The repartition topics of all tables of rows.
+  /// By the topics of others that joins read through a repartition topic: that topic. See `repartition_input`.
+  std::map<std::string, std::string, std::less<>> input_copies;
+  /// The repartition topics of all tables of rows, and of the tables among `input_copies`.
   std::set<std::string> row_table_topics;
   /// The stores of joined tables whose replaced rows tell that a key had no row yet.
   std::set<std::string> stores_with_all_versions;
@@ -196,6 +198,7 @@ struct topology_parts {
   bool requires_grace = false;
   bool requires_repartition = false;
   bool refuses_future_times = false;
+  bool repartitions_joins = false;
   std::optional<bool> loads_tables_first;
   std::vector<std::string> mistakes;
   /// Likely mistakes, which the application and the driver log at their start.

@@ -18,6 +18,26 @@ def values(records):
     return [record.value for record in records]
 
 
+class RepartitionedJoins(unittest.TestCase):
+    def test_a_stream_needs_only_to_read_its_values(self):
+        registry = ms.SchemaRegistry("mock://joins")
+        schema = '{"type": "record", "name": "Order", "fields": [{"name": "cents", "type": "long"}]}'
+        writer = ms.Builder()
+        writer.stream("in").to("orders", value=ms.Avro(registry, schema, subject="orders-value"))
+        writing = ms.TopologyDriver(writer)
+        writing.send("in", "k", {"cents": 5})
+        avro = writing.take("orders", value=ms.BYTES)[0].value
+        for serde, data in ((ms.Avro(registry), avro), (ms.Custom(lambda data: {"cents": int(data)}, repr), b"5")):
+            flow = ms.Builder(edition=2027)
+            orders = flow.stream("orders", value=serde)
+            orders.join(flow.table("rates"), lambda order, rate: order["cents"] * rate).to("out")
+            self.assertIn("orders-input-repartition", flow.describe())
+            driver = ms.TopologyDriver(flow)
+            driver.send("rates", "k", 3)
+            driver.send_bytes("orders", b"k", data)
+            self.assertEqual(values(driver.take("out")), [15])
+
+
 class Functions(unittest.TestCase):
     def setUp(self):
         self.flow = ms.Builder()

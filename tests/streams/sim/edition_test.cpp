@@ -49,7 +49,8 @@ builder views_by_country(const builder_options& options, time_windows windows = 
 TEST(StreamsEdition, EachSettingWinsOverIt) {
   const builder usual = views_by_country({.edition = 2027});
   EXPECT_TRUE(usual.graph()->parts().watermark_idle_ms);
-  EXPECT_THAT(usual.graph()->parts().topics_loaded_first, ElementsAre("users"));
+  EXPECT_THAT(usual.graph()->parts().repartitioned_tables,
+              ElementsAre(::testing::Pair("users-input-repartition", "users")));
   const builder_options none{.edition = 2027, .watermarks = false, .load_tables_first = false, .require_grace = false};
   const builder old = views_by_country(none, tumbling(1h));
   EXPECT_EQ(mistakes_of(old), "");
@@ -87,7 +88,7 @@ TEST(StreamsEdition, AProcessorsStoreNeedsARepartitionAfterAChangeOfTheKey) {
 }
 
 TEST(StreamsEdition, LoadsOnlyTablesFirstThatAStreamCanWaitFor) {
-  builder flow({.edition = 2027});
+  builder flow({.edition = 2027, .repartition_joins = false});
   const auto in = flow.stream<text, text>("in");
   const source_options timed{.timestamp_of = [](const record_view&, std::int64_t) { return std::int64_t{1}; }};
   in.join(flow.table<text, text>("versioned", {.name = "v", .history_ms = 1'000}), take_right).to("out");
@@ -145,6 +146,24 @@ TEST_F(RunningEdition, KeepsTheStateAndCommitsInTransactions) {
   ASSERT_TRUE(counts("2"));
   EXPECT_TRUE(has_transactions());
   EXPECT_FALSE(a_.has_warned("reset"));
+}
+
+TEST_F(RunningEdition, AJoinOfStreamsKeepsItsWindowsWithTheSettingThatTheRefusalNames) {
+  const auto pair_up = [](const builder_options& options) {
+    builder flow(options);
+    flow.stream<text, text>("views").join(flow.stream<text, text>("users"), take_right, within(1h).grace(0s)).to("out");
+    return flow;
+  };
+  cluster_.write("views", {{"CZ", "/"}});
+  a_.start(pair_up({}), cluster_.options());
+  ASSERT_TRUE(cluster_.await([&] { return cluster_.is_committed("views"); }));
+  ASSERT_EQ(cluster_.close(a_), "");
+  a_.start(pair_up({.edition = 2027}), cluster_.options());
+  ASSERT_TRUE(cluster_.await([&] { return a_.has_ended(); }));
+  EXPECT_THAT(a_.failure(), HasSubstr("give the builder .repartition_joins = false"));
+  cluster_.write("users", {{"CZ", "1"}});
+  a_.start(pair_up({.edition = 2027, .repartition_joins = false}), cluster_.options());
+  EXPECT_TRUE(counts("1"));
 }
 
 std::int64_t time_in_value(const record_view& record, std::int64_t) {

@@ -2,7 +2,10 @@
 #include <gtest/gtest.h>
 
 #include <chrono>
+#include <functional>
+#include <map>
 #include <string>
+#include <vector>
 
 #include "tests/streams/sim/streams_world.hpp"
 
@@ -100,27 +103,83 @@ TEST_F(Partitioners, EveryStartWarnsOfRekeyedRecordsUntilThePropertyIsSet) {
   EXPECT_EQ(cluster_.read("out").size(), found_by_chance + users);
 }
 
-TEST_F(Partitioners, WithTheEditionAJoinThatMissesRowsStops) {
+TEST_F(Partitioners, WithTheEditionEveryJoinTakesAnyPartitionersAndNumbersOfPartitions) {
+  write("users", partitioner::consistent_random);
+  write("orders", partitioner::java);
+  cluster_.get(cluster_.admin().create_partitions({{"orders", {.total = partitions + 1}}}));
+  using flow_stream = stream<text, text>;
+  const auto same = [](const text& user) { return user; };
+  const auto last = [](const text&, const text& value) { return value; };
+  const auto orders = [](builder& flow) { return flow.stream<text, text>("orders"); };
+  const auto table_of = [](builder& flow, const char* topic) { return flow.table<text, text>(topic); };
+  const auto append = [](text& all, const text& value) { all += value; };
+  const std::vector<std::function<flow_stream(builder&)>> joins{
+      [&](builder& flow) { return orders(flow).join(table_of(flow, "users"), concatenate); },
+      [&](builder& flow) { return orders(flow).select_key(same).join(table_of(flow, "users"), concatenate); },
+      [&](builder& flow) {
+        return orders(flow).join(flow.stream<text, text>("users").group_by_key().reduce(last), concatenate);
+      },
+      [&](builder& flow) {
+        return orders(flow).join(flow.stream<text, text>("users"), concatenate,
+                                 within(std::chrono::minutes(1)).grace(std::chrono::seconds(0)));
+      },
+      [&](builder& flow) { return table_of(flow, "orders").join(table_of(flow, "users"), concatenate).to_stream(); },
+      [&](builder& flow) {
+        return table_of(flow, "orders").join(table_of(flow, "users"), same, concatenate).to_stream();
+      },
+      [&](builder& flow) {
+        const auto others = flow.stream<text, text>("users").group_by_key();
+        return orders(flow).group_by_key().cogroup<text>(append).cogroup(others, append).aggregate("").to_stream();
+      }};
+  std::map<text, text> expected;
+  for (std::size_t i = 0; i < users; ++i) {
+    const text user = "user" + std::to_string(i);
+    expected[user] = user + user;
+  }
+  for (std::size_t number = 0; number < joins.size(); ++number) {
+    application_options options = cluster_.options();
+    options.application_id = "join" + std::to_string(number);
+    const text out = "out" + std::to_string(number);
+    cluster_.create(out, 1);
+    builder flow({.edition = 2027});
+    joins[number](flow).to(out);
+    simulated_instance& instance = cluster_.add_instance();
+    instance.start(flow, options);
+    EXPECT_TRUE(cluster_.await([&] { return cluster_.read_table(out) == expected; })) << number;
+    EXPECT_EQ(cluster_.close(instance), "") << number;
+    EXPECT_FALSE(instance.has_warned(" ")) << number;
+  }
+}
+
+TEST_F(Partitioners, WithTheEditionATableWithAKeyInTwoPartitionsIsStillReported) {
+  for (const partitioner how : {partitioner::consistent_random, partitioner::java}) write("users", how);
+  simulated_instance& instance = cluster_.add_instance();
+  instance.start(join_orders(true, {.edition = 2027}), cluster_.options());
+  EXPECT_TRUE(cluster_.await([&] { return instance.has_warned("one key are in several partitions of users"); }));
+}
+
+TEST_F(Partitioners, WithoutItsRepartitionAJoinThatMissesRowsStops) {
   write("users", partitioner::consistent_random);
   write("orders", partitioner::java);
   for (const bool is_rekeyed : {false, true}) {
     simulated_instance& instance = cluster_.add_instance();
     application_options options = cluster_.options();
     options.application_id = is_rekeyed ? "rekeyed" : "plain";
-    instance.start(join_orders(is_rekeyed, {.edition = 2027}), options);
+    instance.start(join_orders(is_rekeyed, {.edition = 2027, .repartition_joins = false}), options);
     ASSERT_TRUE(cluster_.await([&] { return instance.has_ended(); })) << is_rekeyed;
     EXPECT_THAT(instance.failure(), ::testing::ContainsRegex("miss rows.*moldau streams reset"));
   }
   EXPECT_THAT(cluster_.read("out"), ::testing::IsEmpty());
 
   simulated_instance& instance = cluster_.add_instance();
-  instance.start(join_orders(true, {.edition = 2027}), cluster_.options({{"partitioner", "consistent_random"}}));
+  instance.start(join_orders(true, {.edition = 2027, .repartition_joins = false}),
+                 cluster_.options({{"partitioner", "consistent_random"}}));
   EXPECT_TRUE(cluster_.await([&] { return cluster_.read("out").size() == users; }));
 }
 
-TEST_F(Partitioners, WithTheEditionAForeignKeyJoinThatMissesRowsStops) {
+TEST_F(Partitioners, WithoutItsRepartitionAForeignKeyJoinThatMissesRowsStops) {
   for (const char* topic : {"users", "orders"}) write(topic, partitioner::consistent_random);
-  builder flow({.edition = 2027});
+  builder flow({.edition = 2027, .repartition_joins = false});
   flow.table<text, text>("orders", {.name = "orders"})
       .join(
           flow.table<text, text>("users", {.name = "users"}), [](const text& user) { return user; }, concatenate)

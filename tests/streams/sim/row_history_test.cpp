@@ -7,6 +7,7 @@
 #include <functional>
 #include <optional>
 #include <string>
+#include <tuple>
 #include <vector>
 
 #include "moldau/streams/record_processor.hpp"
@@ -104,7 +105,45 @@ TEST_P(NewRows, OfTheFirstSnapshotJoinEarlierRecordsWithTheirFirstVersion) {
 
 INSTANTIATE_TEST_SUITE_P(TopicOrStream, NewRows, ::testing::Values(0, 1, 2));
 
-TEST_F(RowHistory, AJoinWithACompactedTopicIsReported) {
+enum class table_kind : std::uint8_t { plain, versioned, own_times, of_stream, aggregated, regrouped };
+
+class EveryTable : public RowHistory, public ::testing::WithParamInterface<std::tuple<table_kind, bool>> {
+ protected:
+  void join_table_of(const text& topic) {
+    flow_ = builder({.edition = 2027, .repartition_joins = std::get<1>(GetParam())});
+    join(make_table(topic));
+  }
+
+ private:
+  table<text, text> make_table(const text& topic) {
+    const auto last = [](const text&, const text& row) { return row; };
+    const auto own_ms = [](const record_view& row, std::int64_t) { return row.timestamp_ms; };
+    switch (std::get<0>(GetParam())) {
+      case table_kind::versioned:
+        return flow_.table<text, text>(topic, {.name = "prices", .history_ms = 3'600'000});
+      case table_kind::own_times:
+        return flow_.table<text, text>(topic, {.name = "prices"}, {.timestamp_of = own_ms});
+      case table_kind::of_stream:
+        return flow_.stream<text, text>(topic).to_table({.name = "prices"});
+      case table_kind::aggregated:
+        return flow_.stream<text, text>(topic).group_by_key().reduce(last, {.name = "prices"});
+      case table_kind::regrouped:
+        return flow_.table<text, text>(topic)
+            .group_by([](const text& key, const text& row) { return std::pair(key, row); })
+            .reduce(last, last, {.name = "prices"});
+      default:
+        return flow_.table<text, text>(topic, {.name = "prices"});
+    }
+  }
+};
+
+INSTANTIATE_TEST_SUITE_P(KindsAndRepartitions, EveryTable,
+                         ::testing::Combine(::testing::Values(table_kind::plain, table_kind::versioned,
+                                                              table_kind::own_times, table_kind::of_stream,
+                                                              table_kind::aggregated, table_kind::regrouped),
+                                            ::testing::Bool()));
+
+TEST_P(EveryTable, ReportsACompactedTopic) {
   cluster_.create("compacted", 1,
                   {{"cleanup.policy", "compact"}, {"segment.ms", "1000"}, {"min.cleanable.dirty.ratio", "0.01"}});
   cluster_.write("compacted", {{"other", "0"}});
@@ -116,9 +155,9 @@ TEST_F(RowHistory, AJoinWithACompactedTopicIsReported) {
   }
   cluster_.write("compacted", {{"last", "0"}});
   ASSERT_TRUE(cluster_.await([&] { return cluster_.read("compacted").size() == 3; }));
-  join_topic("compacted");
+  join_table_of("compacted");
   run();
-  EXPECT_THAT(results(), ElementsAre("1:3", "2:3"));
+  if (std::get<0>(GetParam()) == table_kind::plain) EXPECT_THAT(results(), ElementsAre("1:3", "2:3"));
   ASSERT_EQ(cluster_.close(app_), "");
   EXPECT_TRUE(app_.has_warned(uncertain_row));
 }
@@ -137,6 +176,21 @@ TEST_F(DeletedRow, OfAGlobalTableIsReported) {
   flow_.stream<text, text>("orders").left_join(rows, [](const text& key) { return key; }, describe_match).to("out");
   run_backlog();
   EXPECT_TRUE(app_.has_warned("joined 1 record with a table that may not have the row of that time"));
+}
+
+TEST_F(RowHistory, AGlobalTableThatWasFilledOnceIsReportedOnlyForRowsAfterTheFirstStart) {
+  cluster_.write("rows", {{"a", "row"}});
+  cluster_.write("orders", {{"a", "a", past_ms_}});
+  const auto rows = flow_.global_table<text, text>("rows", {.in_memory = true});
+  flow_.stream<text, text>("orders").left_join(rows, [](const text& key) { return key; }, describe_match).to("out");
+  run();
+  ASSERT_EQ(cluster_.close(app_), "");
+  EXPECT_THAT(results(), ElementsAre("a:row"));
+  EXPECT_FALSE(app_.has_warned(uncertain_row));
+  write_orders_and_rows();
+  cluster_.write("orders", {{"b", "b", past_ms_}});
+  run();
+  EXPECT_TRUE(app_.has_warned(uncertain_row));
 }
 
 TEST_F(DeletedRow, OfAStoredJoinOfTablesIsStillFound) {
@@ -173,6 +227,42 @@ TEST_F(RowHistory, EveryStepWithALastValueReportsAnOlderRecordOfAKey) {
     EXPECT_TRUE(app_.has_warned(store + " processed 1 record after a later one of the same key, by up to 3000 ms"))
         << store;
   EXPECT_FALSE(app_.has_warned("count processed"));
+}
+
+TEST_F(RowHistory, ASumIsNotReportedForAnOlderRecordOfAKey) {
+  const auto orders = flow_.stream<text, text>("orders").group_by_key();
+  const auto add = [](std::int64_t sum, const text& amount) -> std::int64_t { return sum + std::stoi(amount); };
+  orders.aggregate(std::int64_t{0}, add, {.name = "sum"})
+      .to_stream()
+      .map_values([](std::int64_t sum) { return std::to_string(sum); })
+      .to("out");
+  static_cast<void>(orders.reduce(std::plus<text>(), {.name = "list"}));
+  cluster_.write("orders", {{"a", "1", past_ms_}, {"a", "1", past_ms_ - 1'000}, {"a", "5", past_ms_ - 2'000}});
+  run();
+  EXPECT_THAT(results(), ElementsAre("1", "2", "7"));
+  EXPECT_FALSE(app_.has_warned("sum processed"));
+  EXPECT_TRUE(app_.has_warned("list processed"));
+}
+
+TEST_F(RowHistory, AJoinWithoutAnyMatchIsNamedByItsTopicsEvenForOneRecord) {
+  cluster_.write("rows", {{"a", "row"}});
+  cluster_.write("orders", {{"A", "order"}});
+  flow_.stream<text, text>("orders").join(flow_.table<text, text>("rows"), std::plus<text>()).to("out");
+  run();
+  EXPECT_TRUE(
+      app_.has_warned("the join of orders with rows (KSTREAM-JOIN-0000000004) found no row in its table for 1 of 1"));
+}
+
+TEST_F(RowHistory, ANullForeignKeyIsNoDroppedRecord) {
+  cluster_.write("orders", {{"a", "order"}});
+  const auto none = [](const text&) { return std::optional<text>(); };
+  flow_.table<text, text>("orders")
+      .join(flow_.table<text, text>("rows"), none, std::plus<text>())
+      .to_stream()
+      .to("out");
+  run();
+  ASSERT_TRUE(cluster_.is_committed("orders"));
+  EXPECT_FALSE(app_.has_warned("dropped"));
 }
 
 TEST_F(RowHistory, ARepartitionBeforeAnOutputSortsABacklog) {
@@ -239,7 +329,8 @@ TEST_F(BehindALeftJoin, ARepartitionSortsAnOutput) {
   EXPECT_TRUE(std::ranges::is_sorted(written, {}, &text_record::timestamp_ms));
 }
 
-TEST_P(NewRows, AreReportedIfARecordOfTheirKeyHasPassedThem) {
+TEST_P(EveryTable, ReportsARowThatARecordOfItsKeyHasPassed) {
+  join_table_of("rows");
   cluster_.write("rows", {{"a", "old"}, {"b", "old"}});
   run();
   const std::int64_t changed_ms = cluster_.wall_ms();
@@ -280,7 +371,10 @@ class OrdersWithOwnTimes : public RowHistory {
   }
   /// One row is written between the orders' creation and their sending, and another after both.
   void run_backlog(const stream<text, text>& orders) {
-    orders.left_join(flow_.table<text, text>("rows", {.name = "prices"}), describe_match).to("out");
+    run_backlog(orders, flow_.table<text, text>("rows", {.name = "prices"}));
+  }
+  void run_backlog(const stream<text, text>& orders, const table<text, text>& rows) {
+    orders.left_join(rows, describe_match).to("out");
     run();
     ASSERT_EQ(cluster_.close(app_), "");
     const text created = std::to_string(cluster_.wall_ms());
@@ -300,9 +394,16 @@ TEST_F(OrdersWithOwnTimes, FindARowThatWasWrittenBeforeThem) {
   EXPECT_FALSE(app_.has_warned("found no row"));
 }
 
-TEST_F(OrdersWithOwnTimes, AreReportedIfTheyMissALaterRowBehindARepartitionTopic) {
-  run_backlog(read_orders().repartition());
-  EXPECT_TRUE(app_.has_warned("although the key has a row that is up to"));
+TEST_F(OrdersWithOwnTimes, FindItInTheTableOfAStreamOrAreReported) {
+  run_backlog(read_orders(), flow_.stream<text, text>("rows").to_table({.name = "prices"}));
+  ASSERT_EQ(results().size(), 2);
+  EXPECT_NE(results().front() == "order:before", app_.has_warned("prices got 1 record too late for a join"));
+}
+
+TEST_F(OrdersWithOwnTimes, FindItBehindRepartitionTopicsToo) {
+  run_backlog(read_orders().repartition().select_key([](const text& key, const text&) { return key; }));
+  EXPECT_THAT(results(), ElementsAre("order:before", "order:none"));
+  for (const text_record& each : cluster_.read("out")) EXPECT_TRUE(each.headers.empty());
 }
 
 }  // namespace row_history

@@ -164,7 +164,7 @@ TEST_F(BacklogJoin, AStreamWaitsForATableOfItsOwnRecordsOnlyBehindARepartitionTo
 }
 
 TEST_F(BacklogJoin, AGlobalTableReportsThatItsRowWasLater) {
-  cluster_.write("makers", {{"k", "maker", at_hour(3)}});
+  cluster_.write("makers", {{"k", "first", at_hour(0)}, {"k", "maker", at_hour(3)}});
   const auto makers = flow_.global_table<text, text>("makers", {.in_memory = true});
   flow_.stream<text, text>("orders").join(makers, [](const text&) { return text("k"); }, std::plus<text>()).to("out");
   flow_.stream<text, text>("products").for_each([](const text&) {});

@@ -77,6 +77,7 @@ struct program {
   /// Such a program joins only tables that are loaded first, and has no other step that needs watermarks.
   bool loads_all_tables = false;
   bool has_watermarks = true;
+  bool repartitions_joins = false;
 };
 
 /// The first steps read the inputs. Some tables are made of the last one, after a change of its keys.

@@ -79,13 +79,30 @@ TEST_P(WallClockTimers, WaitForTheBacklogAfterARestart) {
   send_readings(15);
   ASSERT_EQ(cluster_.close(instance_), "");
   send_readings(60);
-  // At first, each fetch brings one second of the backlog, and takes a while.
+  // Each fetch brings one second of the backlog, and takes a while.
   const auto usual = std::exchange(world_.net().settings().latency, {100ms, 100ms});
   instance_.start(
       flow_, cluster_.options({{"processing.guarantee", std::get<0>(GetParam())}, {"max.partition.fetch.bytes", "1"}}));
   send_readings(15);
-  world_.net().settings().latency = usual;
+  // Such fetches can't keep up with the watermarks of a repartition topic.
+  if (std::get<1>(GetParam())) world_.net().settings().latency = usual;
   expect_only_real_silence();
+}
+
+TEST_P(WallClockTimers, FireInATaskThatNeverCatchesUp) {
+  send_readings(1);
+  world_.net().settings().latency = {100ms, 100ms};
+  instance_.start(
+      flow_, cluster_.options({{"processing.guarantee", std::get<0>(GetParam())}, {"max.partition.fetch.bytes", "1"}}));
+  // More batches come than the task can fetch.
+  for (int round = 0; round < 1'500; ++round) {
+    for (const int partition : {0, 1}) cluster_.send("in", {"a", "reading"}, partition_id(partition));
+    cluster_.live(100ms);
+  }
+  cluster_.flush();
+  world_.net().settings().latency = {1ms, 1ms};
+  EXPECT_GT(instance_.app().metrics().lag(), 0);
+  EXPECT_THAT(cluster_.read("out"), ::testing::Contains(Field(&text_record::key, "d")));
 }
 
 TEST_P(WallClockTimers, WaitForTheProducersAfterAnOutage) {

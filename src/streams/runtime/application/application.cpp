@@ -20,6 +20,7 @@
 #include "streams/runtime/topics/abandoned_topics.hpp"
 #include "streams/runtime/topics/internal_topics.hpp"
 #include "streams/topology/serde_topics.hpp"
+#include "streams/topology/step_names.hpp"
 
 namespace moldau::streams {
 namespace {
@@ -87,7 +88,7 @@ result<client_settings> settle_and_check_clients(const application_options& opti
   return clients;
 }
 
-void fill_defaults(application_options& options) {
+void fill_defaults(const topology_parts& parts, application_options& options) {
   options.commit_interval_ms = commit_interval_of(options);
   client::client_options& client = options.client;
   if (!options.bootstrap_servers.empty()) client.bootstrap_servers = options.bootstrap_servers;
@@ -99,8 +100,10 @@ void fill_defaults(application_options& options) {
     *each = std::min(*each, interval_max_ms);
   }
   const bool is_real = client.world.is_real();
-  client.log = [given = std::move(client.log), is_real, id = options.application_id](log_severity severity,
-                                                                                     std::string_view line) {
+  client.log = [given = std::move(client.log), is_real, id = options.application_id,
+                steps = std::make_shared<const step_descriptions>(describe_steps(parts))](log_severity severity,
+                                                                                          std::string_view message) {
+    const std::string line = explain_step_names(*steps, message);
     std::string failure;
     try {
       if (given) return given(severity, line);
@@ -162,7 +165,7 @@ result<application> application::impl::start(std::shared_ptr<const topology> flo
   MOLDAU_TRY(flow->check());
   MOLDAU_TRY(check_options(options));
   const bool has_default_guarantee = apply_default_guarantee(flow->parts(), options);
-  fill_defaults(options);
+  fill_defaults(flow->parts(), options);
   bind_serdes(flow->parts(), options.application_id);
   result<client_settings> settled = settle_and_check_clients(options);
   if (!settled && has_default_guarantee) {

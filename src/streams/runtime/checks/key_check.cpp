@@ -80,6 +80,9 @@ void key_check::find_users(const node_spec& source) {
     next.pop_back();
     if (!seen.insert(node.name).second) continue;
     next.insert(next.end(), node.children.begin(), node.children.end());
+    // The copy of a table's topic gets the rows of two partitions in any order.
+    if (parts_.row_table_topics.contains(node.sink.topic) && node.parents.front() == source.name)
+      users_.push_back({.name = "the table of " + from_.topic});
     if (node.closes_windows && node.stores.empty() && !node.windows) users_.push_back({.name = node.name});
     for (const std::string& store : node.stores) {
       const auto contents = parts_.contents.find(store);

@@ -11,6 +11,7 @@
 #include "streams/runtime/topics/offset_metadata.hpp"
 #include "streams/state/replaced_rows.hpp"
 #include "streams/state/waiting_records.hpp"
+#include "streams/topology/edition.hpp"
 
 namespace moldau::streams {
 namespace {
@@ -75,6 +76,32 @@ std::optional<std::string> find_former_name(const topology_parts& parts, const s
   return std::nullopt;
 }
 
+/// A step's times are committed with its task's input, so they would be lost if a repartition topic came in between.
+result<void> check_new_input_copies(const application_plan& plan, const std::set<std::string>& unwritten_topics,
+                                    const store_formats& committed) {
+  const topology_parts& parts = plan.parts();
+  const auto has_times = [&](const std::string& name) {
+    const node_spec& node = parts.at(name);
+    return std::ranges::any_of(node.stores, [&](const std::string& each) {
+      const store_spec& store = parts.stores.at(each);
+      const bool is_timed = store.kind != store_kind::key_value || store.history_ms || !node.suppression_store.empty();
+      return is_timed && !holds_replaced_rows(store) && !holds_waiting_records(store) &&
+             mentions_store(committed, store);
+    });
+  };
+  for (const auto& [topic, copy] : parts.input_copies) {
+    const std::string name = plan.topic_in_cluster(copy);
+    if (!unwritten_topics.contains(name)) continue;
+    if (std::ranges::none_of(plan.groups[plan.inputs.at(name).subtopology].nodes, has_times)) continue;
+    return fail(errc::invalid_argument,
+                fmt::format("a join now reads {} through a repartition topic, which would reopen the closed windows of "
+                            "its steps. To go on as before, give the builder {}. Otherwise stop all instances and run "
+                            "`moldau streams reset {} --execute`",
+                            topic, spell_disabled(parts, "repartition_joins"), plan.application_id));
+  }
+  return {};
+}
+
 }  // namespace
 
 result<void> check_new_stores(const application_plan& plan, const application_options& options,
@@ -89,7 +116,9 @@ result<void> check_new_stores(const application_plan& plan, const application_op
   }
   std::set<std::string> last_read_topics = read_topics;
   std::set<std::string> written_topics = existing_topics;
-  for (const std::string& topic : find_unwritten_topics(plan, commits)) {
+  const std::set<std::string> unwritten_topics = find_unwritten_topics(plan, commits);
+  MOLDAU_TRY(check_new_input_copies(plan, unwritten_topics, formats));
+  for (const std::string& topic : unwritten_topics) {
     last_read_topics.erase(topic);
     written_topics.erase(topic);
   }

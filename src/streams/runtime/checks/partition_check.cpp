@@ -129,9 +129,13 @@ result<void> check_store_placements(const thread_services& with, const std::stri
     return fail(
         errc::invalid_argument,
         fmt::format("the keys of store {} could reach other partitions than their rows are in, because of another "
-                    "partitioner or repartition topic: undo the change, or stop all instances and run "
+                    "partitioner or repartition topic: undo the change{}, or stop all instances and run "
                     "`moldau streams reset {} --execute`",
-                    name, with.plan.application_id));
+                    name,
+                    with.plan.parts().input_copies.contains(topic)
+                        ? ", give the builder " + spell_disabled(with.plan.parts(), "repartition_joins")
+                        : "",
+                    with.plan.application_id));
   }
   return {};
 }

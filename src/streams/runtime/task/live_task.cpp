@@ -337,6 +337,7 @@ void live_task::take_watermark(task_queue& from) {
     if (result<void> taken = watermarks_->receive(*from.progress, *from.head()); !taken) {
       return core_->fail(std::move(taken).error());
     }
+    if (from.progress->received_gap_ms >= 0) order_->note_gap(from, std::exchange(from.progress->received_gap_ms, -1));
   }
   from.pop();
   if (watermarks_) follow_watermarks();
@@ -503,7 +504,7 @@ void live_task::before_commit() {
   core_->before_commit();
   if (core_->has_due_results()) commit_all_partitions();
   // The caches may not be empty again before the next commit.
-  if (had_cached_results) send_watermarks();
+  if (had_cached_results || (watermarks_ && watermarks_->has_unsent_gap())) send_watermarks();
   if (note_waiting_records(with_.plan.parts(), core_->holds_records(), formats_)) commit_all_partitions();
   if (watermarks_) note_sorted_records();
   const operator_times& times = core_->times_of_operators();

@@ -14,6 +14,7 @@
 #include "streams/state/saturated.hpp"
 #include "streams/state/timed_store.hpp"
 #include "streams/topology/edition.hpp"
+#include "streams/topology/step_names.hpp"
 #include "streams/topology/table_loads.hpp"
 #include "streams/topology/time_flow.hpp"
 
@@ -45,32 +46,13 @@ bool is_joined_without_versions(const topology_parts& parts, const store_spec& s
          });
 }
 
-/// Where the streams that join a table get their times from `timestamp_of`, while the table has Kafka's timestamps.
-struct extracted_times {
-  bool in_task = false;
-  /// A repartition topic doesn't keep a record's original timestamp.
-  bool before_topic = false;
-};
-
-extracted_times find_extracted_times(const topology_parts& parts, const std::string& store) {
-  const auto extracts_time = [](const node_spec* each) { return static_cast<bool>(each->source.timestamp_of); };
-  extracted_times out;
-  for (const auto& [name, join] : parts.nodes) {
-    if (join.joined_table.empty() || std::ranges::count(join.stores, store) == 0) continue;
-    if (std::ranges::any_of(upstream_of(parts, parts.at(join.joined_table)), extracts_time)) continue;
-    const auto in_task = std::ranges::count_if(ancestors_of(parts, join), extracts_time);
-    out.in_task |= in_task > 0;
-    out.before_topic |= std::ranges::count_if(upstream_of(parts, join), extracts_time) > in_task;
-  }
-  return out;
-}
-
 std::unique_ptr<state_store> make_store(const topology_parts& parts, const store_spec& what, const store_parts& from) {
   std::unique_ptr<state_store> store = what.make(from);
   const bool is_plain =
       dynamic_cast<key_value_store*>(store.get()) != nullptr && what.format == make_key_value_store(what.name).format;
   if (!is_plain || !is_joined_without_versions(parts, what)) return store;
-  return std::make_unique<table_with_deletions>(std::move(store));
+  return std::make_unique<table_with_deletions>(
+      std::move(store), std::ranges::count(parts.globals, what.name, &global_store_spec::store) > 0);
 }
 
 }  // namespace
@@ -137,6 +119,7 @@ void task::start() {
     if (versioned != nullptr) versioned->use_clock(nodes_.front()->time_of_operator(name).time_ms);
     keep_replaced_rows(name, store);
   }
+  watch_joined_tables();
   for (const auto& node : nodes_) {
     if (!parts_.watermark_idle_ms || !node->spec().is_user_processor) continue;
     watermarks_.of(node->spec().name).forwarded_ms = time_named(forwarded_clock_name(node->spec())).time_ms;
@@ -146,6 +129,27 @@ void task::start() {
   for (const auto& node : nodes_) node->start_once();
   watermarks_.update_stores();
   end_step();
+}
+
+std::function<void(std::int64_t)> task::reporter_of(const std::string& store, late_kind kind) {
+  return [this, store, kind](std::int64_t by_ms) { around_.count_late(store, kind, by_ms); };
+}
+
+void task::watch_joined_tables() {
+  first_start_ms_ = around_.wall_clock_ms();
+  if (!parts_.watermark_idle_ms) return;
+  if (!parts_.globals.empty()) {
+    std::int64_t& committed_ms = time_named(" first start").time_ms;
+    if (committed_ms < 0) committed_ms = first_start_ms_;
+    first_start_ms_ = committed_ms;
+  }
+  for (const auto& node : nodes_) {
+    for (const std::string& name : node->spec().stores) {
+      auto* const table = dynamic_cast<row_lookups*>(find_store(name));
+      if (table == nullptr || node->spec().joined_table.empty()) continue;
+      table->watch_lookups(reporter_of(name, late_kind::late_row), reporter_of(name, late_kind::later_row));
+    }
+  }
 }
 
 void task::keep_replaced_rows(const std::string& name, std::unique_ptr<state_store>& store) {
@@ -165,19 +169,14 @@ void task::keep_replaced_rows(const std::string& name, std::unique_ptr<state_sto
                            .complete_from_ms = complete_from_ms,
                            .watermark_ms = watermarks_.limit_of_store(name),
                            .wall_clock_ms = [this] { return around_.wall_clock_ms(); }});
-  const auto report_as = [&](late_kind kind) {
-    return [this, name, kind](std::int64_t by_ms) { around_.count_late(name, kind, by_ms); };
-  };
-  if (parts_.watermark_idle_ms) table->report_late_rows(report_as(late_kind::late_row));
   if (limits_later_rows(parts_, name)) {
     leading_table::history history{.snapshot_until_ms = time_named(replaced + " snapshot").time_ms,
                                    .gap_until_ms = time_named(replaced + " gap").time_ms,
                                    .gap_seen_ms = time_named(replaced + " gap seen").time_ms,
                                    .highest_ms = stream_time_ms_,
-                                   .report = report_as(late_kind::later_row)};
-    const extracted_times streams = find_extracted_times(parts_, name);
-    if (streams.in_task) history.written_ms = [this] { return record_ != nullptr ? record_->timestamp_ms : -1; };
-    if (streams.before_topic) history.report_miss = report_as(late_kind::missed_row);
+                                   .report = reporter_of(name, late_kind::later_row)};
+    if (is_joined_by_written_time(parts_, name))
+      history.written_ms = [this] { return record_ != nullptr ? written_time_ms(*record_) : -1; };
     table->limit_later_rows(std::move(history));
   }
   store = std::move(table);
@@ -454,7 +453,9 @@ void task::add_committed_times(const operator_times& committed) {
 }
 
 void task::fail(error why) {
-  if (!failure_) failure_ = std::move(why);
+  if (failure_) return;
+  if (why.code != errc::closed) why.message = explain_step_names(describe_steps(parts_), why.message);
+  failure_ = std::move(why);
 }
 
 void task::refuse(failed_step at, std::string_view node, std::string_view why, errc code) {

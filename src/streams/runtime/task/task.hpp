@@ -221,6 +221,8 @@ class task {
   /// The same for the exception that is being handled.
   [[nodiscard]] bool may_skip_exception(failed_step at) const;
   [[nodiscard]] result<std::int64_t> extract_time(const input& from, const record_view& record) const;
+  [[nodiscard]] std::function<void(std::int64_t by_ms)> reporter_of(const std::string& store, late_kind kind);
+  void watch_joined_tables();
   void keep_replaced_rows(const std::string& name, std::unique_ptr<state_store>& store);
   void release_records_of(const stop_listener& listener);
   /// Before a record of this input.
@@ -264,6 +266,8 @@ class task {
   /// The calls of `operator_context::call_after_record`, by the node's position.
   std::map<std::size_t, std::function<void()>> deferred_;
   std::int64_t stream_time_ms_ = -1;
+  /// As `operator_context::first_start_ms`.
+  std::int64_t first_start_ms_ = -1;
   operator_times operator_times_;
   /// They may include operators of an earlier topology.
   operator_times committed_times_;

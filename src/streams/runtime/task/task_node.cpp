@@ -9,8 +9,10 @@
 #include "streams/runtime/task/change_format.hpp"
 #include "streams/runtime/task/failures.hpp"
 #include "streams/runtime/topics/offset_metadata.hpp"
+#include "streams/state/big_endian.hpp"
 #include "streams/state/read_only_store.hpp"
 #include "streams/state/saturated.hpp"
+#include "streams/topology/id_prefix_serde.hpp"
 #include "streams/topology/time_flow.hpp"
 
 namespace moldau::streams {
@@ -155,10 +157,12 @@ void task_node::note_later_row(std::int64_t lead_ms) {
   if (is_global || spec_.order.reports_later_rows) task_.around_.count_late(spec_.name, late_kind::later_row, lead_ms);
 }
 
+bool task_node::reports_later_aggregates() const {
+  return task_.parts_.watermark_idle_ms && reports_older_records(task_.parts_, spec_, watermark_.is_linear);
+}
+
 void task_node::note_later_aggregate(std::int64_t lead_ms) {
-  if (!task_.parts_.watermark_idle_ms || lead_ms <= producer_jitter_ms ||
-      !reports_older_records(task_.parts_, spec_, watermark_.is_linear))
-    return;
+  if (lead_ms <= producer_jitter_ms || !reports_later_aggregates()) return;
   task_.around_.count_late(spec_.name, late_kind::later_aggregate, lead_ms);
 }
 
@@ -265,6 +269,7 @@ bool task::source_node::read_rows(bytes_view from) {
 
 void task::source_node::take(const record_view& record, std::int64_t timestamp_ms) {
   untyped_record out{.timestamp_ms = timestamp_ms, .headers = record.headers};
+  if (is_internal_ && has_written_time(record)) out.headers = record.headers.first(record.headers.size() - 1);
   if (context_reader_) {
     const result<void> done = context_reader_->read(task_.topic_, record, *key_, *value_);
     if (!done) return refuse(failed_step::read, done.error().message, done.error().code);
@@ -318,12 +323,33 @@ std::string task::sink_node::error_prefix() const {
   return topic_.empty() ? "no topic for the record: " : fmt::format("no record for {}: ", topic_);
 }
 
+bool task::sink_node::can_copy_values() const {
+  const auto* const prefixed = dynamic_cast<const id_prefix_serde*>(spec_.sink.value.get());
+  if (as_context_serde(spec_.sink.value) != nullptr || (prefixed != nullptr && prefixed->reads_id_headers()))
+    return false;
+  return std::ranges::any_of(task_.parts_.input_copies,
+                             [&](const auto& each) { return each.second == spec_.sink.topic; });
+}
+
+void task::sink_node::add_written_time(client::outgoing_record& to) {
+  written_time_.clear();
+  append_number(written_time_, written_time_ms(*task_.record_));
+  headers_.assign(to.headers.begin(), to.headers.end());
+  headers_.push_back({.key = written_time_header, .value = bytes_view(written_time_)});
+  to.headers = headers_;
+}
+
 result<void> task::sink_node::send(const untyped_record& in) {
   const sink_spec& spec = spec_.sink;
   if (topic_of_) MOLDAU_TRY(choose_topic(in));
   client::outgoing_record out{.topic = topic_, .headers = in.headers, .timestamp_ms = in.timestamp_ms};
   MOLDAU_TRY_ASSIGN(out.key, write(spec.key, in.key, key_));
-  MOLDAU_TRY_ASSIGN(out.value, write(spec.value, in.value, value_));
+  if (copies_values_) {
+    out.value = task_.record_->value;
+  } else {
+    MOLDAU_TRY_ASSIGN(out.value, write(spec.value, in.value, value_));
+  }
+  if (passes_written_time_ && task_.record_ != nullptr) add_written_time(out);
   if (spec.form == value_form::change) {
     change_.clear();
     MOLDAU_TRY_ASSIGN(const std::optional<bytes_view> old_value, write(spec.value, in.old_value, old_value_));

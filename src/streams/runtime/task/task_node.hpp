@@ -5,6 +5,7 @@
 #include "streams/runtime/task/context_reader.hpp"
 #include "streams/runtime/task/record_cache.hpp"
 #include "streams/runtime/task/task.hpp"
+#include "streams/runtime/task/written_time.hpp"
 #include "streams/topology/serde_topics.hpp"
 
 namespace moldau::streams {
@@ -55,8 +56,10 @@ class task_node : public operator_context {
   void on_stop(std::function<void()> release) final { task_.stop_listeners_.push_back({&spec_, std::move(release)}); }
   [[nodiscard]] std::int64_t timestamp_for_wall_clock(std::int64_t now_ms) final;
   void drop_late(std::string_view why) final;
+  [[nodiscard]] std::int64_t first_start_ms() const final { return task_.first_start_ms_; }
   void note_later_row(std::int64_t lead_ms) final;
   void note_later_aggregate(std::int64_t lead_ms) final;
+  [[nodiscard]] bool reports_later_aggregates() const final;
   void call_after_record(std::function<void()> work) final { task_.deferred_.emplace(position_, std::move(work)); }
   void report_exception() final;
   [[nodiscard]] bool is_exception_skippable() const final { return task_.may_skip_exception(failed_step::process); }
@@ -128,6 +131,7 @@ class task::source_node final : public task_node {
   std::unique_ptr<any_value> old_value_;
   std::vector<std::byte> rewritten_key_;
   std::unique_ptr<context_reader> context_reader_ = context_reader::make(task_.parts_, spec_.source);
+  const bool is_internal_ = !spec_.source.topics.empty() && task_.parts_.is_internal(spec_.source.topics.front());
 };
 
 class task::processor_node : public task_node {
@@ -155,6 +159,9 @@ class task::sink_node final : public task_node {
  private:
   /// Null stays null.
   result<std::optional<bytes_view>> write(const serde_ptr& with, const void* value, std::vector<std::byte>& into);
+  /// Whether it writes one of `topology_parts::input_copies`, whose reader understands the input's own bytes.
+  [[nodiscard]] bool can_copy_values() const;
+  void add_written_time(client::outgoing_record& to);
   result<void> send(const untyped_record& in);
   /// After a failure to send a regrouped table's update: if its old row is to blame, sends the rest and returns true.
   bool send_without_skipped_row(const untyped_record& in);
@@ -177,6 +184,10 @@ class task::sink_node final : public task_node {
   std::vector<std::byte> change_;
   const bool has_context_ =
       as_context_serde(spec_.sink.key) != nullptr || as_context_serde(spec_.sink.value) != nullptr;
+  const bool copies_values_ = can_copy_values();
+  const bool passes_written_time_ = passes_written_time(task_.parts_, spec_);
+  std::vector<header_view> headers_;
+  std::vector<std::byte> written_time_;
 };
 
 /// A punctuation of a node.

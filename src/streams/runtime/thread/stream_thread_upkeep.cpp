@@ -29,14 +29,20 @@ const topic_partition* awaited_partition(const task_slot& slot) {
 }
 
 void warn_of_join_misses(const thread_services& with) {
-  constexpr std::uint64_t misses_min = 20;
+  constexpr std::uint64_t many_misses = 20;
+  constexpr std::uint64_t left_misses_min = 3;
   for (const auto& [node, counts] : with.board.joins()) {
-    if (counts.misses < misses_min || counts.misses * 2 < counts.lookups) continue;
     // A left join expects misses, and one match shows that the keys of its sides agree.
-    if (with.plan.parts().at(node).wants_null_keys && counts.misses < counts.lookups) continue;
-    if (!with.held->placements().is_new_warning("misses of " + node)) continue;
+    const bool is_left = with.plan.parts().at(node).wants_null_keys;
+    const bool has_no_match = counts.misses == counts.lookups && counts.misses >= (is_left ? left_misses_min : 1);
+    const bool has_many = counts.misses >= many_misses;
+    // A few records count only once no more of them come.
+    const bool is_idle = with.counts.processed_per_second == 0;
+    if (has_many ? !has_no_match && (is_left || counts.misses * 2 < counts.lookups) : !has_no_match || !is_idle)
+      continue;
+    if (!with.held->placements().is_new_warning((has_many ? "misses of " : "first misses of ") + node)) continue;
     with.warn(
-        "the join {} found no row in its table for {} of {} records. If that is unexpected, compare the keys of "
+        "{} found no row in its table for {} of {} records. If that is unexpected, compare the keys of "
         "both sides. A record also misses rows with later timestamps, unless the table is loaded first, by load_first "
         "or by edition 2027",
         node, counts.misses, counts.lookups);

@@ -70,6 +70,17 @@ bool has_lost_records(const task_queue& queue, offset expected) {
   return expected.value() == 0 || ends_with_record || found.value() - expected.value() > markers_max;
 }
 
+void find_fed_tables(const topology_parts& parts, ordered_input& input) {
+  const node_spec* const source = &task::source_of(input.queue->from());
+  for (const auto& [name, join] : parts.nodes) {
+    if (join.joined_table.empty()) continue;
+    const node_spec& table = parts.at(join.joined_table);
+    input.feeds_table |= upstream_of(parts, table).contains(source);
+    if (ancestors_of(parts, table).contains(source))
+      input.table_stores.insert(input.table_stores.end(), join.stores.begin(), join.stores.end());
+  }
+}
+
 }  // namespace
 
 void ordered_input::forget_loads() {
@@ -89,7 +100,8 @@ void input_order::add_input(task_queue& queue, operator_times& committed) {
   const auto time = committed.extract(taken_time_key());
   const auto number = committed.extract(taken_offset_key());
   if (time && number) added.committed_place = {.time_ms = time.mapped().time_ms, .number = number.mapped().time_ms};
-  if (with_.plan.parts().table_topics.contains(queue.partition().topic)) added.next_offset = queue.start().offset;
+  if (watermarks_ != nullptr) find_fed_tables(with_.plan.parts(), added);
+  if (added.feeds_table && queue.progress->writers.empty()) added.next_offset = queue.start().offset;
   const node_order& plan = task::source_of(queue.from()).order;
   if (!plan.waiting_store.empty())
     added.sorted = &dynamic_cast<waiting_records&>(*task_.find_store(plan.waiting_store));
@@ -175,7 +187,16 @@ void input_order::end_table_snapshots() {
 void input_order::check_for_gap(ordered_input& input) {
   const task_queue& queue = *input.queue;
   if (!has_lost_records(queue, std::exchange(*input.next_offset, offset(queue.head()->offset.value() + 1)))) return;
-  for (leading_table* table : find_tables()) table->note_gap(queue.head_time_ms(task_));
+  note_gap(queue, queue.head_time_ms(task_));
+}
+
+void input_order::note_gap(const task_queue& queue, std::int64_t time_ms) {
+  if (!queue.order->feeds_table) return;
+  for (const std::string& store : queue.order->table_stores) {
+    auto* const table = dynamic_cast<row_lookups*>(task_.find_store(store));
+    if (table != nullptr) table->note_gap(time_ms, with_.home.wall_ms());
+  }
+  watermarks::pass_gap(*queue.progress, time_ms);
 }
 
 std::int64_t input_order::next_time_ms(const ordered_input& input) const {

@@ -56,7 +56,10 @@ struct ordered_input {
   bool holds_joins_during_snapshot = false;
   /// The highest time of the snapshot, once all its records have been read.
   std::optional<std::int64_t> snapshot_end_ms = {};
-  /// Of a table's topic: the offset behind the last record that was processed.
+  /// Whether the input leads to a joined table, also through internal topics, and this task's stores of such tables.
+  bool feeds_table = false;
+  std::vector<std::string> table_stores = {};
+  /// Of such a topic of others: the offset behind the last record that was processed.
   std::optional<offset> next_offset = {};
   /// Null if the records wait in their partition.
   waiting_records* sorted = nullptr;
@@ -87,6 +90,9 @@ class input_order {
 
   /// With watermarks, between two records: sets `input_progress::has_snapshot_ended`, and tells the tables.
   void note_ended_snapshots();
+
+  /// With watermarks: records are missing in the queue's input before one with this time, as after compaction.
+  void note_gap(const task_queue& queue, std::int64_t time_ms);
 
   /// Whether the queue's next record must stay where it is.
   [[nodiscard]] bool must_wait(task_queue& queue);

@@ -52,12 +52,6 @@ std::string describe_late_records(late_kind kind, const std::string& number, std
           "before its to(), which holds the rows back, or compute the table in this application. Otherwise give the "
           "table a history, and the join a grace period that covers the delay",
           number, lateness_ms);
-    case late_kind::missed_row:
-      return fmt::format(
-          "found no row for {}, although the key has a row that is up to {} ms later. The stream's times come from "
-          "timestamp_of, and the table's are those at which its rows were written. If the records should find such "
-          "rows, give the table a timestamp_of that returns the time from which a row is valid, or join a global table",
-          number, lateness_ms);
   }
   return {};
 }

@@ -20,6 +20,7 @@ namespace {
 ///     int64         for release 0.6: the wall clock's time up to which it is idle
 ///     int64         its time. Release 0.6 neither writes nor reads it.
 ///     int8          1 if its snapshot has ended. Releases up to 0.7 neither write nor read it.
+///     int64         only after a gap in the input of a joined table: the time of the record behind it
 constexpr std::string_view watermark_header = "moldau.watermark";
 constexpr std::size_t watermark_min_bytes = 25;
 constexpr std::chrono::milliseconds watermark_interval{500};
@@ -121,6 +122,8 @@ result<void> watermarks::receive(input_progress& input, const record_view& recor
     next.reached_ms = number_at<std::int64_t>(bytes, watermark_min_bytes);
   }
   constexpr std::size_t snapshot_end_at = watermark_min_bytes + sizeof(std::int64_t);
+  constexpr std::size_t gap_at = snapshot_end_at + 1;
+  if (bytes.size() >= gap_at + sizeof(std::int64_t)) input.received_gap_ms = number_at<std::int64_t>(bytes, gap_at);
   // An earlier watermark may be of the writer's last run, whose snapshot lacked the records since.
   input.writers[id].has_snapshot_ended |=
       record.offset >= input.initial_end && (bytes.size() <= snapshot_end_at || bytes[snapshot_end_at] != std::byte{0});
@@ -188,6 +191,25 @@ bool watermarks::is_cut_off(const input_progress& input) const {
   });
 }
 
+bool watermarks::has_steady_lag() {
+  constexpr std::chrono::seconds sample_interval{10};
+  const rt::time_point now = with_.home.now();
+  if (sampled_time_ms_ >= 0 && now - sampled_at_ < sample_interval) return false;
+  const std::int64_t before_ms = std::exchange(sampled_time_ms_, latest_ms_);
+  const std::chrono::milliseconds progress(sampled_time_ms_ - before_ms);
+  const rt::duration passed = now - std::exchange(sampled_at_, now);
+  return before_ms >= 0 && progress.count() > 0 && progress <= passed;
+}
+
+void watermarks::warn_of_lagging_timers() const {
+  const std::chrono::milliseconds lag(with_.home.wall_ms() - latest_ms_);
+  if (lag <= idle_ || !task_.has_waiting_timer()) return;
+  with_.warn(
+      "task {} doesn't catch up with its input, and its records are {} s old. Its wall-clock timers now fire all the "
+      "same, and may mistake that lag for silence: add threads or instances, or use timers in the stream's time",
+      to_string(task_.id()), lag.count() / 1'000);
+}
+
 bool watermarks::check_up_to_date(bool is_caught_up) {
   const rt::time_point now = with_.home.now();
   // The thread itself stands still in an outage if it has something to commit.
@@ -198,8 +220,11 @@ bool watermarks::check_up_to_date(bool is_caught_up) {
   }
   if (!behind_since_) return true;
   const auto has_ended = [](const auto& each) { return each.second.has_snapshot_ended; };
-  if (is_caught_up && now >= timers_paused_until_ && std::ranges::all_of(inputs_, has_ended)) {
+  const bool has_read_backlog = now >= timers_paused_until_ && std::ranges::all_of(inputs_, has_ended);
+  if (!has_read_backlog) sampled_time_ms_ = -1;
+  if (has_read_backlog && (is_caught_up || has_steady_lag())) {
     behind_since_.reset();
+    if (!is_caught_up) warn_of_lagging_timers();
   } else if (now - *behind_since_ >= stuck_watermark_interval && task_.has_waiting_timer()) {
     behind_since_ = now;
     with_.warn("the wall-clock timers of task {} wait until it has caught up with its input", to_string(task_.id()));
@@ -266,18 +291,29 @@ result<void> watermarks::send_marks(record_output& to) {
     };
     const bool ends_snapshot = !each.has_snapshot_ended && std::ranges::none_of(inputs_, is_in_snapshot);
     each.has_snapshot_ended |= ends_snapshot;
-    if (is_repeated && !ends_snapshot && now - each.sent_at < repeat) continue;
-    MOLDAU_TRY(send(each, next, to));
+    const std::int64_t gap_ms = unsent_gap_ms(topic);
+    if (is_repeated && !ends_snapshot && gap_ms < 0 && now - each.sent_at < repeat) continue;
+    MOLDAU_TRY(send(each, next, gap_ms, to));
     each.sent = next;
     each.sent_at = now;
   }
+  for (auto& [topic, input] : inputs_) input.unsent_gap_ms = -1;
   warn_if_stuck();
   warn_of_slow_writers();
   warn_of_open_results();
   return {};
 }
 
-result<void> watermarks::send(const output& of, const watermark& mark, record_output& to) const {
+std::int64_t watermarks::unsent_gap_ms(const std::string& topic) const {
+  std::int64_t gap_ms = -1;
+  for (const auto& [name, input] : inputs_) {
+    if (input.unsent_gap_ms > gap_ms && steps_behind(with_.plan.parts(), input).contains(topic))
+      gap_ms = input.unsent_gap_ms;
+  }
+  return gap_ms;
+}
+
+result<void> watermarks::send(const output& of, const watermark& mark, std::int64_t gap_ms, record_output& to) const {
   const node_spec& sink = *of.sinks.front();
   const std::int64_t now_ms = with_.home.wall_ms();
   std::vector<std::byte> bytes;
@@ -289,6 +325,7 @@ result<void> watermarks::send(const output& of, const watermark& mark, record_ou
                 std::min(now_ms, add_saturated(mark.reached_ms, with_.plan.parts().wall_clock_delay_ms.value_or(0))));
   append_number(bytes, mark.reached_ms);
   bytes.push_back(static_cast<std::byte>(of.has_snapshot_ended));
+  if (gap_ms >= 0) append_number(bytes, gap_ms);
   const header_view header{.key = watermark_header, .value = bytes_view(bytes)};
   const std::string topic = with_.plan.topic_in_cluster(sink.sink.topic);
   for (std::int32_t partition = 0; partition < with_.plan.inputs.at(topic).partitions; ++partition) {

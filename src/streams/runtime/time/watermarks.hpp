@@ -1,5 +1,6 @@
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <map>
 #include <optional>
@@ -38,6 +39,10 @@ struct input_progress {
   offset initial_end = offset(0);
   /// The task has processed all that the users' topics behind this input held when their tasks started.
   bool has_snapshot_ended = false;
+  /// As in `input_order::note_gap`: the time that the last watermark has named, and the one that the task's next
+  /// watermarks name. Each is -1 without a gap.
+  std::int64_t received_gap_ms = -1;
+  std::int64_t unsent_gap_ms = -1;
 
   /// A record has come since the last update.
   bool has_news = false;
@@ -84,12 +89,21 @@ class watermarks {
   /// The task has processed all its input, but for records that wait.
   void note_caught_up() { caught_up_ms_ = with_.home.wall_ms(); }
   /// Whether the processors' wall-clock timers may fire. After the task's start and after an outage, they wait until it
-  /// has processed the backlog, which would otherwise look like silence. `is_caught_up` is as in `note_caught_up`.
+  /// has processed the backlog, which would otherwise look like silence, or until it gains no more on its input.
+  /// `is_caught_up` is as in `note_caught_up`.
   [[nodiscard]] bool check_up_to_date(bool is_caught_up);
   /// Whether this is one of the users' partitions, and has had no record for the idle time.
   [[nodiscard]] bool is_quiet(const input_progress& input) const;
   /// The lag of a quiet input at this time of the wall clock, open transactions included; none if it is unknown.
   void note_lag(input_progress& input, std::optional<std::int64_t> lag, std::int64_t wall_ms);
+
+  /// The next watermarks tell the readers behind this input of a gap. They must be sent before the next commit.
+  static void pass_gap(input_progress& input, std::int64_t time_ms) {
+    input.unsent_gap_ms = std::max(input.unsent_gap_ms, time_ms);
+  }
+  [[nodiscard]] bool has_unsent_gap() const {
+    return std::ranges::any_of(inputs_, [](const auto& each) { return each.second.unsent_gap_ms >= 0; });
+  }
 
   /// Passes the inputs' watermarks to the task's operators.
   void update();
@@ -111,10 +125,14 @@ class watermarks {
   [[nodiscard]] bool is_waking_up() const { return with_.home.now() < waking_until_; }
   [[nodiscard]] watermark combine_writers(input_progress& input) const;
   [[nodiscard]] watermark next_mark(const output& to) const;
-  result<void> send(const output& of, const watermark& mark, record_output& to) const;
+  [[nodiscard]] std::int64_t unsent_gap_ms(const std::string& topic) const;
+  result<void> send(const output& of, const watermark& mark, std::int64_t gap_ms, record_output& to) const;
   void follow_wall_clock(input_progress& input, std::int64_t wall_ms) const;
   /// Whether nothing has been heard of the input for longer than it may be silent.
   [[nodiscard]] bool is_cut_off(const input_progress& input) const;
+  /// Whether the task's distance from the wall clock has stopped shrinking, although it processes records.
+  [[nodiscard]] bool has_steady_lag();
+  void warn_of_lagging_timers() const;
   void warn_if_stuck();
   void warn_of_slow_writers();
   void warn_of_open_results();
@@ -135,6 +153,9 @@ class watermarks {
   rt::time_point checked_at_{};
   std::optional<rt::time_point> behind_since_;
   rt::time_point timers_paused_until_{};
+  /// For `has_steady_lag`: the task's time at its last sample, and when that was taken.
+  std::int64_t sampled_time_ms_ = -1;
+  rt::time_point sampled_at_{};
   bool has_warned_of_open_results_ = false;
   rt::time_point next_tick_{};
   rt::time_point next_warning_{};

@@ -1,0 +1,36 @@
+#pragma once
+
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "moldau/streams/steps.hpp"
+#include "streams/operators/typed_rows.hpp"
+
+namespace moldau::streams {
+
+/// Finds out whether the order of the records matters to an aggregate's function, so that a sum gets no warning about
+/// it. For the first records that are out of order, it adds that record and the task's previous one to copies of the
+/// aggregate, in both orders.
+class order_probe {
+ public:
+  /// `how` must outlive this object. `values` is the serde of the aggregate's input.
+  order_probe(const aggregation& how, const serde_ptr& values)
+      : how_(how), previous_(values->make_value()), copy_(how.value->make_value()), bytes_(how.value) {}
+
+  void remember(const untyped_record& in) { previous_->assign(in.value); }
+  /// Before `late` is added to the aggregate. True also as long as that is unknown.
+  [[nodiscard]] bool may_depend_on_order(const void* aggregate, const untyped_record& late);
+
+ private:
+  [[nodiscard]] std::string add_to_copy(const std::string& aggregate, const untyped_record& in);
+
+  const aggregation& how_;
+  std::unique_ptr<any_value> previous_;
+  std::unique_ptr<any_value> copy_;
+  value_writer bytes_;
+  int probes_ = 0;
+  std::optional<bool> depends_on_order_;
+};
+
+}  // namespace moldau::streams
