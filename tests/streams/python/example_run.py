@@ -1,6 +1,5 @@
 """Runs revenue.py of the guide as a reader would. It needs only the standard library, so the wheel's test uses it too."""
 
-import json
 import signal
 import subprocess
 import time
@@ -21,7 +20,7 @@ def check_revenue(command, program, servers, **options):
     with subprocess.Popen([*command, servers], **options) as example:
         try:
             deadline = time.monotonic() + 120
-            while len(lines := tool("consume", "revenue", "-e", "-f", "[%k, %s]\\n").splitlines()) < 3:
+            while len(lines := tool("consume", "revenue", "-e", "-f", "%k %s\\n").splitlines()) < 3:
                 assert example.poll() is None and time.monotonic() < deadline, lines
                 time.sleep(0.1)
             example.send_signal(signal.SIGINT)
@@ -29,7 +28,6 @@ def check_revenue(command, program, servers, **options):
         finally:
             example.kill()
     # The orders may lie in two minutes.
-    records = [json.loads(line, parse_float=Decimal) for line in lines]
-    windows = {(key["key"], key["start_ms"]): total for key, total in records}
+    windows = {(shop, start): Decimal(total) for shop, _, start, total in map(str.split, lines)}
     totals = {shop: sum(total for (of, _), total in windows.items() if of == shop) for shop, _ in windows}
     assert totals == {"prague": Decimal("0.30"), "brno": Decimal("5.00")}, lines
