@@ -78,6 +78,7 @@ class Input:
     caches_ours = False
     measures_pauses = False
     has_watermarks = False
+    repartitions_joins = False
     # Subclasses set these: the records that a pass waits for, the memory that it fills, and its own properties.
     records: int
     partial_results = 0
@@ -133,7 +134,7 @@ class Input:
                        "records": self.records, "properties": file, "partial_results": self.partial_results}
             if who == OURS:
                 done = bench_streams("pass", **options, pauses=int(self.measures_pauses),
-                                     watermarks=int(self.has_watermarks))
+                                     watermarks=int(self.has_watermarks), repartition_joins=int(self.repartitions_joins))
             else:
                 done = jvms[who].ask(*options.values(), timeout=PASS_SECONDS)
             self.check_output(who, output)

@@ -28,7 +28,7 @@ struct workload {
 };
 
 void write_main_input(const workload& load, const record_sink& sink);
-/// The table of `stream_table`, the right stream of `stream_stream`, or the changelog of `restore`.
+/// The table of a join with one, the right stream of `stream_stream`, or the changelog of `restore`.
 void write_second_input(const workload& load, const record_sink& sink);
 /// Computes the results without a Streams library, in the order in which they must appear.
 void write_expected_output(const workload& load, const record_sink& sink);
