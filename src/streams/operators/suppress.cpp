@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <chrono>
 #include <limits>
 
 #include "moldau/streams/windows.hpp"
@@ -57,11 +58,15 @@ class change_holder final : public processor {
       forward_due(std::min(due_ms, target_ms));
       return due_ms < target_ms || burst_->is_paused();
     });
+    if (hold_ != nullptr && !rule_->end_of)
+      here().schedule(std::chrono::seconds(1), time_kind::wall_clock,
+                      [this](std::int64_t ms) { end_limit_if_quiet(ms); });
   }
 
   void process(const untyped_record& in) override {
     held_->hold(rule_->end_of ? rule_->end_of(in.key) : in.timestamp_ms, *key_bytes_.write(in.key),
                 value_bytes_.write(in.value), old_value_bytes_.write(in.old_value), in, here().origin());
+    quiet_since_ms_.reset();
     forward_due(see(in.timestamp_ms));
     while (is_full()) {
       if (rule_->end_of && !is_first_due()) {
@@ -74,6 +79,15 @@ class change_holder final : public processor {
   }
 
  private:
+  /// With watermarks. The stream's time stands still without input, but a change isn't final, so it needn't wait for
+  /// more.
+  void end_limit_if_quiet(std::int64_t now_ms) {
+    constexpr std::int64_t quiet_min_ms = 10'000;
+    if (!quiet_since_ms_) quiet_since_ms_ = now_ms;
+    if (now_ms - *quiet_since_ms_ < std::max(rule_->wait_ms, quiet_min_ms)) return;
+    if (!held_->is_empty()) forward_due(add_saturated(*seen_ms_, rule_->wait_ms));
+  }
+
   /// Returns how far the node's time may move.
   std::int64_t see(std::int64_t timestamp_ms) {
     *seen_ms_ = std::max(*seen_ms_, timestamp_ms);
@@ -140,6 +154,8 @@ class change_holder final : public processor {
   std::int64_t* seen_ms_ = nullptr;
   result_burst* burst_ = nullptr;
   std::optional<std::int64_t>* hold_ = nullptr;
+  /// By the wall clock.
+  std::optional<std::int64_t> quiet_since_ms_;
 };
 
 /// As others see the table: a row whose change is held back is still the one before it.

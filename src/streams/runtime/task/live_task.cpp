@@ -40,17 +40,6 @@ std::uint32_t partition_time_key() {
   return operator_key(" partition time");
 }
 
-/// A step without a name of its own is known by that of its store.
-std::string_view name_in_reports(const topology_parts& parts, std::string_view name) {
-  const auto is_generated = [](std::string_view each) {
-    return each.starts_with("KSTREAM-") || each.starts_with("KTABLE-") || each.contains("STATE-STORE-");
-  };
-  const auto node = parts.nodes.find(name);
-  if (node == parts.nodes.end() || !is_generated(name) || !node->second.joined_table.empty()) return name;
-  const std::vector<std::string>& stores = node->second.stores;
-  return stores.empty() || is_generated(stores.front()) ? name : std::string_view(stores.front());
-}
-
 std::string_view policy_name(failed_step at) {
   if (at == failed_step::read) return "on_read_error";
   return at == failed_step::process ? "on_processing_error" : "on_write_error";
@@ -271,13 +260,30 @@ task_queue* live_task::choose_queue() {
   return oldest;
 }
 
+void live_task::process(task_queue& from, const record_view& record) {
+  constexpr std::size_t key_bytes_max = 60;
+  // Smaller steps explain no late record, and a busy input takes them all the time.
+  constexpr std::int64_t step_min_ms = 100;
+  const std::int64_t before_ms = core_->stream_time_ms();
+  core_->process(from.from(), from.partition().partition, record);
+  if (core_->stream_time_ms() == before_ms || core_->stream_time_ms() - step_min_ms < newest_.time_ms) return;
+  newest_.topic = from.partition().topic;
+  newest_.partition = from.partition().partition.value();
+  newest_.offset = record.offset.value();
+  newest_.key = as_text(record.key.value_or(bytes_view())).substr(0, key_bytes_max);
+  newest_.time_ms = core_->stream_time_ms();
+  newest_.ahead_ms = newest_.time_ms - wall_clock_ms();
+  if (newest_.is_from_future() && from.progress != nullptr && from.progress->writers.empty())
+    with_.future_record = newest_;
+}
+
 bool live_task::process_sorted_record() {
   task_queue* const queue = order_->find_due();
   if (queue == nullptr) return false;
   const stored_record stored{.store = task::source_of(queue->from()).order.waiting_store,
                              .bytes = order_->take_due(*queue).record};
   output_.set_stored_record(&stored);
-  core_->process(queue->from(), queue->partition().partition, stored.bytes);
+  process(*queue, stored.bytes);
   output_.set_stored_record(nullptr);
   finish_record();
   return true;
@@ -286,7 +292,7 @@ bool live_task::process_sorted_record() {
 void live_task::finish_record() {
   ++with_.counts.records.processed;
   late_node_ = {};
-  core_->punctuate(/*is_up_to_date=*/false);
+  core_->punctuate(/*has_timer_clocks=*/false);
   if (watermarks_ && ++processed_ % records_per_watermark == 0) watermarks_->update();
 }
 
@@ -309,7 +315,7 @@ bool live_task::process_next() {
   const bool waits = watermarks_ && order_->set_aside(*queue);
   if (!waits) {
     output_.set_source(&queue->head_batch(), queue->head());
-    core_->process(queue->from(), queue->partition().partition, *queue->head());
+    process(*queue, *queue->head());
     output_.set_source(nullptr, nullptr);
   }
   queue->placement->add(*queue->head());
@@ -372,13 +378,17 @@ bool live_task::has_no_due_record() const {
 }
 
 void live_task::tick(rt::time_point now) {
-  core_->punctuate(!watermarks_ || watermarks_->check_up_to_date(has_no_due_record()));
+  const bool is_due = watermarks_ && watermarks_->is_due(now);
+  const bool has_timer_clocks = watermarks_ && watermarks_->has_timer_clocks();
+  if (has_timer_clocks) order_->update_timer_clocks(/*is_sample=*/false);
+  core_->punctuate();
   if (core_->has_released_records() && !failure()) follow_watermarks();
   if (!watermarks_ || failure()) return;
   order_->note_ended_snapshots();
   if (has_no_due_record()) watermarks_->note_caught_up();
-  if (!watermarks_->is_due(now)) return;
+  if (!is_due) return;
   follow_watermarks();
+  if (has_timer_clocks) order_->update_timer_clocks(/*is_sample=*/true);
   send_watermarks();
 }
 
@@ -389,11 +399,17 @@ void live_task::send_watermarks() {
   }
 }
 
-void live_task::note_lags(const std::map<topic_partition, std::int64_t>& lags, std::int64_t wall_ms) {
+void live_task::note_ends(const std::map<topic_partition, partition_end>& ends, std::int64_t wall_ms) {
   for (const auto& [partition, queue] : queues_) {
-    if (!is_quiet(queue)) continue;
-    const auto lag = lags.find(partition);
-    watermarks_->note_lag(*queue.progress, lag == lags.end() ? std::nullopt : std::optional(lag->second), wall_ms);
+    std::optional<offset> end;
+    std::optional<std::int64_t> lag;
+    if (const auto found = ends.find(partition); found != ends.end()) {
+      lag = found->second.lag;
+      // Without a lag, only the markers of transactions lie behind the fetched records.
+      end = lag == 0 ? queue.next_fetched() : found->second.end;
+    }
+    if (moves_timer_clock(queue)) watermarks_->note_end(*queue.progress, end, wall_ms);
+    if (is_quiet(queue)) watermarks_->note_lag(*queue.progress, lag, wall_ms);
   }
 }
 
@@ -656,7 +672,14 @@ void live_task::count_late(std::string_view node, late_kind kind, std::int64_t l
 
 void live_task::count_dropped_late(std::string_view node, std::string_view /*why*/) {
   ++with_.counts.records.dropped;
-  with_.late.count(name_in_reports(with_.plan.parts(), node), late_kind::dropped, 0);
+  // Behind a repartition topic, the time may have come with a watermark, from a record of another task.
+  const bool has_writers = watermarks_ && std::ranges::any_of(queues_, [](const auto& each) {
+                             return !each.second.progress->writers.empty();
+                           });
+  const bool is_moved_by_writer =
+      has_writers && with_.future_record.time_ms >= std::max(newest_.time_ms, wall_clock_ms());
+  with_.late.count_dropped(name_in_reports(with_.plan.parts(), node),
+                           is_moved_by_writer ? with_.future_record : newest_);
   late_node_ = node;
 }
 

@@ -47,6 +47,12 @@ struct logged_store {
   [[nodiscard]] bool is_restored() const { return checkpoint.position >= restore_end; }
 };
 
+/// The brokers' answer about a partition. Both numbers include the records of open transactions.
+struct partition_end {
+  offset end = no_offset;
+  std::int64_t lag = 0;
+};
+
 /// A task with its stores on disk and its queues, on a stream thread. Destroying it discards everything that it did
 /// since its stores were last saved; the committed part of that is restored from the changelogs.
 class live_task final : task_surroundings {
@@ -89,13 +95,10 @@ class live_task final : task_surroundings {
   /// Between two records: fires the timers and sends the watermarks that are due, and lets the wall clock close
   /// windows.
   void tick(rt::time_point now);
-  /// With watermarks: whether the partition is idle if the brokers have no more of it.
-  [[nodiscard]] bool is_quiet(const task_queue& queue) const {
-    return queue.buffered() == 0 && watermarks_->is_quiet(*queue.progress);
-  }
-  /// With watermarks. `lags` were requested from the brokers at this time of the wall clock, and include the records
-  /// of open transactions.
-  void note_lags(const std::map<topic_partition, std::int64_t>& lags, std::int64_t wall_ms);
+  /// With watermarks: whether the brokers must be asked for the partition's end.
+  [[nodiscard]] bool needs_end(const task_queue& queue) const { return is_quiet(queue) || moves_timer_clock(queue); }
+  /// With watermarks. `ends` were requested from the brokers at this time of the wall clock.
+  void note_ends(const std::map<topic_partition, partition_end>& ends, std::int64_t wall_ms);
   /// As `task::release_held_records`.
   void release_held_records();
   /// Whether it has processed all that its partitions hold.
@@ -159,6 +162,14 @@ class live_task final : task_surroundings {
 
   [[nodiscard]] burst_timer* bursts() override { return &with_.bursts; }
 
+  /// Whether the partition is idle if the brokers have no more of it.
+  [[nodiscard]] bool is_quiet(const task_queue& queue) const {
+    return queue.buffered() == 0 && watermarks_->is_quiet(*queue.progress);
+  }
+  [[nodiscard]] bool moves_timer_clock(const task_queue& queue) const {
+    return watermarks_->has_timer_clocks() && queue.progress->writers.empty();
+  }
+  void process(task_queue& from, const record_view& record);
   [[nodiscard]] task_queue* choose_queue();
   /// Returns false if no record of `order_` is due.
   bool process_sorted_record();
@@ -208,6 +219,7 @@ class live_task final : task_surroundings {
   bool has_dropped_ = false;
   /// The step that has dropped the current record as late. It may count once for each of its windows.
   std::string_view late_node_;
+  newest_record newest_;
   /// Last, for its nodes use the rest.
   std::optional<task> core_;
 };

@@ -286,7 +286,7 @@ void task::process(input& from, partition_id partition, const record_view& recor
   record_ = nullptr;
 }
 
-void task::punctuate(bool is_up_to_date) {
+void task::punctuate(bool has_timer_clocks) {
   if (timers_.empty()) return;
   for (const time_kind clock : {time_kind::stream, time_kind::wall_clock}) {
     const std::int64_t now_ms = clock == time_kind::stream ? stream_time_ms_ : around_.wall_clock_ms();
@@ -294,22 +294,49 @@ void task::punctuate(bool is_up_to_date) {
     for (std::size_t i = 0; i < timers_.size() && !failure_ && !has_due_results(); ++i) {
       const std::shared_ptr<timer> each = timers_[i];
       if (each->is_cancelled || each->clock != clock || now_ms < each->next_ms) continue;
-      if (each->waits_for_input && !is_up_to_date) continue;
-      each->next_ms = add_saturated(now_ms - (now_ms - each->next_ms) % each->every_ms, each->every_ms);
-      try {
-        each->what(now_ms);
-      } catch (...) {
-        refuse_exception(failed_step::process, each->node);
-      }
-      end_step();
+      if (each->waits_for_input && !has_timer_clocks) continue;
+      const std::int64_t time_ms =
+          each->waits_for_input ? std::min(now_ms, watermarks_.timer_clock_ms(each->node)) : now_ms;
+      if (time_ms >= each->next_ms) fire(*each, time_ms);
     }
   }
   std::erase_if(timers_, [](const auto& each) { return each->is_cancelled; });
 }
 
-bool task::has_waiting_timer() const {
-  return std::ranges::any_of(
-      timers_, [&](const auto& each) { return each->waits_for_input && each->next_ms <= around_.wall_clock_ms(); });
+void task::fire(timer& due, std::int64_t now_ms) {
+  due.next_ms = add_saturated(now_ms - (now_ms - due.next_ms) % due.every_ms, due.every_ms);
+  const record_view none{.offset = no_offset};
+  if (due.has_partition) {
+    topic_ = {};
+    partition_ = partition_id(id_.partition);
+    record_ = &none;
+    may_be_replayed_ = false;
+  }
+  try {
+    due.what(now_ms);
+  } catch (...) {
+    refuse_exception(failed_step::process, due.node);
+  }
+  end_step();
+  record_ = nullptr;
+}
+
+void task::update_timer_clocks(bool is_sample) {
+  for (const auto& [topic, from] : inputs_) watermarks_.of(source_of(from).name).timer_clock_ms = INT64_MAX;
+  for (const auto& [topic, from] : inputs_) {
+    std::int64_t& source_ms = watermarks_.of(source_of(from).name).timer_clock_ms;
+    source_ms = std::min(source_ms, from.timer_clock_ms);
+  }
+  watermarks_.update_timer_clocks(around_.wall_clock_ms(), is_sample);
+}
+
+std::int64_t task::clock_of_waiting_timers_ms() const {
+  std::int64_t lowest_ms = INT64_MAX;
+  for (const auto& each : timers_) {
+    if (each->waits_for_input && each->next_ms <= around_.wall_clock_ms())
+      lowest_ms = std::min(lowest_ms, watermarks_.timer_clock_ms(each->node));
+  }
+  return lowest_ms;
 }
 
 void task::update_watermarks(std::int64_t idle_before_ms) {
@@ -367,6 +394,15 @@ const node_spec* task::find_node_behind_idle_results() const {
     };
     if (!is_stuck(&own) && std::ranges::none_of(own.inputs, is_stuck)) continue;
     if (feeds_event_time_windows(parts_, node->spec().name)) return &node->spec();
+  }
+  return nullptr;
+}
+
+const node_spec* task::find_node_with_overdue_results(std::int64_t before_ms) const {
+  for (const auto& node : nodes_) {
+    const node_watermark& own = watermarks_.of(node->spec().name);
+    if (own.own_hold == nullptr || !*own.own_hold || own.is_batch || !own.in.is_idle) continue;
+    if (add_saturated(own.in.reached_ms, node->spec().result_delay_ms) < before_ms) return &node->spec();
   }
   return nullptr;
 }

@@ -116,6 +116,8 @@ class task {
     watermark mark = {};
     /// The caller has read records from this time on, and holds them back.
     std::int64_t waiting_from_ms = watermark::unlimited_ms;
+    /// As in `timer_clock`. The caller sets it before `update_timer_clocks`.
+    std::int64_t timer_clock_ms = -1;
   };
 
   task(task_id id, const topology_parts& parts, const subtopology& nodes, task_surroundings& around);
@@ -145,10 +147,15 @@ class task {
   [[nodiscard]] static bytes_view rewrite_key(const input& from, bytes_view key);
   [[nodiscard]] static const node_spec& source_of(const input& from);
   /// Calls the punctuations that are due, unless results are paused. With watermarks, the wall-clock timers of the
-  /// program's processors wait for a call with `is_up_to_date`.
-  void punctuate(bool is_up_to_date = true);
-  /// Whether a timer is due that waits for such a call.
-  [[nodiscard]] bool has_waiting_timer() const;
+  /// program's processors go by their timer clocks, and wait for a call with `has_timer_clocks`.
+  void punctuate(bool has_timer_clocks = true);
+  /// As `operator_watermarks::update_timer_clocks`.
+  void update_timer_clocks(bool is_sample);
+  /// The lowest timer clock that holds back a due timer; `INT64_MAX` if none does.
+  [[nodiscard]] std::int64_t clock_of_waiting_timers_ms() const;
+  [[nodiscard]] std::int64_t timer_clock_ms(const node_spec& node) const {
+    return watermarks_.of(node.name).timer_clock_ms;
+  }
   /// Passes the inputs' watermarks on to the nodes. The argument is that of `operator_watermarks::update`.
   void update_watermarks(std::int64_t idle_before_ms = INT64_MAX);
   /// Whether an update has changed anything that `announce_watermark` has yet to finish.
@@ -160,6 +167,8 @@ class task {
   [[nodiscard]] watermark watermark_of(const node_spec& node) const;
   /// A node whose other inputs wait for results that only new records of an idle input can release; null if none does.
   [[nodiscard]] const node_spec* find_node_behind_idle_results() const;
+  /// A node that holds results which were due before this time of the wall clock, while its input is idle; or null.
+  [[nodiscard]] const node_spec* find_node_with_overdue_results(std::int64_t before_ms) const;
   /// No store's clock has passed this.
   [[nodiscard]] std::int64_t store_limit_ms() const {
     return std::min(watermarks_.lowest_store_limit_ms(), due_from_ms());
@@ -227,6 +236,7 @@ class task {
   void release_records_of(const stop_listener& listener);
   /// Before a record of this input.
   void release_overtaken_records(const input& from);
+  void fire(timer& due, std::int64_t now_ms);
   void run_deferred();
   void end_step();
   /// Adds the times that a restart needs to resume paused results, or removes them.

@@ -65,6 +65,8 @@ void task_node::hold_records(std::optional<std::int64_t> earliest_ms) {
     return;
   }
   ++task_.holding_nodes_;
+  if (!std::exchange(watermark_.is_batch, true)) watermark_.delay.emplace();
+  watermark_.own_hold = &held_from_ms_;
   // Without watermarks, only the records of another path can move a node's time past the held ones.
   watermark_.hold_followers(held_from_ms_, task_.parts_.watermark_idle_ms.has_value());
   task_.watermarks_.update_stores();
@@ -75,6 +77,8 @@ std::optional<std::int64_t>* task_node::hold_for_results(std::string_view store)
   std::optional<std::int64_t>& hold = task_.result_holds_[std::string(store)];
   watermark_.hold_followers(hold);
   if (spec_.has_join_buffer) watermark_.buffered_from_ms = &hold;
+  watermark_.own_hold = &hold;
+  if (spec_.has_join_buffer || store == spec_.order.waiting_store) watermark_.delay.emplace();
   return &hold;
 }
 
@@ -210,6 +214,7 @@ std::shared_ptr<punctuation> task_node::schedule(std::chrono::milliseconds every
   timer->next_ms = clock == time_kind::stream ? 0 : add_saturated(wall_clock_ms(), timer->every_ms);
   timer->what = std::move(what);
   timer->waits_for_input = spec_.is_user_processor && task_.parts_.watermark_idle_ms.has_value();
+  timer->has_partition = !spec_.suppression_store.empty();
   task_.timers_.push_back(timer);
   return timer;
 }

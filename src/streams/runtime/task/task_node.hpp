@@ -200,6 +200,8 @@ struct task::timer final : punctuation {
   bool is_cancelled = false;
   /// As `task::punctuate` describes.
   bool waits_for_input = false;
+  /// It sends a table's changes, for which a foreign-key join needs the partition.
+  bool has_partition = false;
 
   void cancel() override { is_cancelled = true; }
 };

@@ -96,7 +96,7 @@ class stream_thread {
   /// Moves idle partitions past trailing transaction markers, so that their committed offsets show no lag.
   rt::task<void> skip_markers();
   /// The wall clock may close windows only as far as the brokers have confirmed that the input was read. Nor is a task
-  /// idle while an open transaction hides some of its input.
+  /// idle while an open transaction hides some of its input. The timer clocks start from those ends too.
   rt::task<void> confirm_ends();
   /// Before the last commit: the program's next version may have other steps.
   rt::task<result<void>> finish_batches();

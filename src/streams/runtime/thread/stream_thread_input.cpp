@@ -135,28 +135,30 @@ rt::task<void> stream_thread::confirm_ends() {
   constexpr std::chrono::seconds interval{1};
   if (!with_.plan.parts().watermark_idle_ms || with_.home.now() < next_end_check_) co_return;
   const std::int64_t wall_ms = with_.home.wall_ms();
-  std::map<topic_partition, client::offset_spec> quiet;
+  std::map<topic_partition, client::offset_spec> asked;
   for (const task_slot* slot : tasks_.in_state(task_state::running)) {
     for (const auto& [partition, queue] : slot->task().queues()) {
-      if (slot->task().is_quiet(queue)) quiet[partition] = client::offset_spec::latest();
+      if (slot->task().needs_end(queue)) asked[partition] = client::offset_spec::latest();
     }
   }
-  if (quiet.empty()) co_return;
+  if (asked.empty()) co_return;
   // The consumer's own end lies before the first open transaction.
   const auto ends =
-      co_await admin_->list_offsets(std::move(quiet), client::isolation::read_uncommitted).within(interval);
+      co_await admin_->list_offsets(std::move(asked), client::isolation::read_uncommitted).within(interval);
   next_end_check_ = with_.home.now() + interval;
-  std::map<topic_partition, std::int64_t> lags;
+  std::map<topic_partition, partition_end> answers;
   if (ends) {
     for (const auto& each : *ends) {
       if (!each.second || with_.home.now() >= next_end_check_) continue;
       const auto position = co_await consumer_->position(each.first).within(interval);
-      if (position) lags[each.first] = std::max<std::int64_t>(each.second->offset.value() - position->value(), 0);
+      if (!position) continue;
+      const offset end = each.second->offset;
+      answers[each.first] = {.end = end, .lag = std::max<std::int64_t>(end.value() - position->value(), 0)};
     }
   }
   // A broker that doesn't answer must not take half of the thread's time.
   next_end_check_ = with_.home.now() + (ends ? interval : 5 * interval);
-  for (const task_slot* slot : tasks_.in_state(task_state::running)) slot->task().note_lags(lags, wall_ms);
+  for (const task_slot* slot : tasks_.in_state(task_state::running)) slot->task().note_ends(answers, wall_ms);
 }
 
 rt::task<void> stream_thread::skip_markers() {

@@ -70,6 +70,8 @@ struct thread_services {
   record_cache_budget record_caches = {};
   burst_timer bursts = {};
   late_records late = {};
+  /// Of the users' topics: the last record from the future that has moved a task's time.
+  newest_record future_record = {};
   /// With watermarks: the tasks that the thread has run so far. An outage starts them again.
   std::set<task_id> started_tasks = {};
 

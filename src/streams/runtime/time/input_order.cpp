@@ -161,6 +161,21 @@ void input_order::note_ended_snapshots() {
   end_table_snapshots();
 }
 
+void input_order::update_timer_clocks(bool is_sample) {
+  for (ordered_input& input : inputs_) {
+    const task_queue& queue = *input.queue;
+    const record_view* const head = queue.head();
+    std::int64_t& clock_ms = queue.from().timer_clock_ms;
+    clock_ms = watermarks_->read_clock_ms(*queue.progress, head == nullptr ? queue.next_fetched() : head->offset,
+                                          head == nullptr && queue.is_at_end());
+    if (input.sorted == nullptr) continue;
+    // A record from the future must not hold the timers until its time.
+    const std::int64_t last_ms = std::min(input.sorted->highest_ms(), with_.home.wall_ms());
+    clock_ms = input.sorted_clock.follow(clock_ms, queue.from().waiting_from_ms, last_ms, is_sample);
+  }
+  task_.update_timer_clocks(is_sample);
+}
+
 std::vector<leading_table*> input_order::find_tables() const {
   std::vector<leading_table*> out;
   for (const store_spec* store : with_.plan.stores_of(task_.id())) {

@@ -63,6 +63,7 @@ struct ordered_input {
   std::optional<offset> next_offset = {};
   /// Null if the records wait in their partition.
   waiting_records* sorted = nullptr;
+  timer_clock sorted_clock = {};
   waiting_records::place committed_place = {};
   /// Rows of `sorted` that have been processed: since the last commit, and before it.
   std::vector<waiting_records::place> processed = {};
@@ -90,6 +91,9 @@ class input_order {
 
   /// With watermarks, between two records: sets `input_progress::has_snapshot_ended`, and tells the tables.
   void note_ended_snapshots();
+
+  /// With watermarks, between two records: as `task::update_timer_clocks`, from the task's partitions on.
+  void update_timer_clocks(bool is_sample);
 
   /// With watermarks: records are missing in the queue's input before one with this time, as after compaction.
   void note_gap(const task_queue& queue, std::int64_t time_ms);

@@ -15,6 +15,20 @@ constexpr std::string_view mixed_input_remedy =
     "and call repartition() directly before its to(), with as many partitions as that topic has, unless the topic "
     "is joined as a table";
 
+std::string describe_cause(const newest_record& cause) {
+  if (cause.topic.empty()) return {};
+  return fmt::format("The time was moved to {} by the record with key {:?} at offset {} of {}-{}", cause.time_ms,
+                     cause.key, cause.offset, cause.topic, cause.partition);
+}
+
+std::string describe_future_record(const std::string& number, const newest_record& cause) {
+  return fmt::format(
+      "dropped {} as late. {}, which was {} s ahead of this machine's clock. Correct its producer's clock, or let "
+      "timestamp_of limit such times. Then `moldau group reset` with --stream-time reopens the windows; to count the "
+      "dropped records too, reset the application",
+      number, describe_cause(cause), cause.ahead_ms / 1'000);
+}
+
 std::string describe_late_records(late_kind kind, const std::string& number, std::int64_t lateness_ms,
                                   bool has_watermarks) {
   switch (kind) {
@@ -58,6 +72,24 @@ std::string describe_late_records(late_kind kind, const std::string& number, std
 
 }  // namespace
 
+std::string name_in_reports(const topology_parts& parts, std::string_view name) {
+  const auto is_generated = [](std::string_view each) {
+    return each.starts_with("KSTREAM-") || each.starts_with("KTABLE-") || each.contains("STATE-STORE-");
+  };
+  const auto node = parts.nodes.find(name);
+  if (node == parts.nodes.end()) return "store " + std::string(name);
+  const std::vector<std::string>& stores = node->second.stores;
+  const bool is_known_by_store =
+      is_generated(name) && node->second.joined_table.empty() && !stores.empty() && !is_generated(stores.front());
+  return is_known_by_store ? "store " + stores.front() : "step " + std::string(name);
+}
+
+void late_records::count_dropped(std::string_view node, const newest_record& cause) {
+  count(node, late_kind::dropped, 0);
+  newest_record& known = steps_.find(node)->second[late_kind::dropped].cause;
+  if (cause.time_ms > known.time_ms) known = cause;
+}
+
 void late_records::count(std::string_view node, late_kind kind, std::int64_t lateness_ms) {
   auto step = steps_.find(node);
   if (step == steps_.end()) step = steps_.try_emplace(std::string(node)).first;
@@ -74,8 +106,10 @@ std::vector<std::string> late_records::take_warnings(rt::time_point now, bool ha
       if (of.recent == 0 || (now < of.next_warning && !is_last)) continue;
       std::string number = fmt::format("{} {}", of.recent, of.recent == 1 ? "record" : "records");
       if (of.total > of.recent) number += fmt::format(" ({} since the start)", of.total);
-      out.push_back(
-          fmt::format("{} {}", node, describe_late_records(kind, number, of.lateness_max_ms, has_watermarks)));
+      std::string text = describe_late_records(kind, number, of.lateness_max_ms, has_watermarks);
+      if (!of.cause.topic.empty()) text += ". " + describe_cause(of.cause);
+      if (of.cause.is_from_future()) text = describe_future_record(number, of.cause);
+      out.push_back(fmt::format("{} {}", node, text));
       of = {.total = of.total, .next_warning = now + late_warning_interval};
     }
   }

@@ -94,6 +94,30 @@ bool operator_watermarks::update(std::int64_t now_ms, std::int64_t idle_before_m
   return has_changed;
 }
 
+void operator_watermarks::update_timer_clocks(std::int64_t now_ms, bool is_sample) {
+  for (node_watermark* node : order_) {
+    std::int64_t& clock_ms = node->timer_clock_ms;
+    if (node->spec->kind != node_kind::source) clock_ms = now_ms;
+    for (const node_watermark* input : node->inputs) clock_ms = std::min(clock_ms, input->timer_clock_ms);
+    if (!node->delay) continue;
+    // Records that only new input can release must not stop the timers for good.
+    const bool is_stuck = node->in.is_idle && !node->is_batch && !parts_.wall_clock_delay_ms;
+    const std::int64_t first_ms = is_stuck ? INT64_MAX : node->own_hold->value_or(INT64_MAX);
+    const std::int64_t last_ms = std::max(node->in.reached_ms, node->own_hold->value_or(-1));
+    clock_ms = node->delay->follow(clock_ms, first_ms, std::min(last_ms, now_ms), is_sample);
+  }
+}
+
+std::int64_t operator_watermarks::timer_clock_ms(std::string_view node) const {
+  std::int64_t clock_ms = of(node).timer_clock_ms;
+  for (const std::string& name : of(node).spec->stores) {
+    const auto store = stores_.find(name);
+    if (store == stores_.end()) continue;
+    for (const node_watermark* user : store->second.nodes) clock_ms = std::min(clock_ms, user->timer_clock_ms);
+  }
+  return clock_ms;
+}
+
 void operator_watermarks::update_stores() {
   for (auto& [name, store] : stores_) {
     store.limit_ms = watermark::unlimited_ms;

@@ -8,6 +8,7 @@
 #include <string_view>
 #include <vector>
 
+#include "streams/runtime/time/timer_clock.hpp"
 #include "streams/runtime/time/watermark.hpp"
 #include "streams/topology/topology_parts.hpp"
 
@@ -43,6 +44,16 @@ struct node_watermark {
   /// Of its timers in the stream's time.
   std::int64_t next_timer_ms = watermark::unlimited_ms;
 
+  /// The lowest timestamp that the node itself holds back, if it is one that does.
+  const std::optional<std::int64_t>* own_hold = nullptr;
+  /// The timer clock behind the node. The task sets that of a source.
+  std::int64_t timer_clock_ms = watermark::unlimited_ms;
+  /// Only of a node that delays its input records. The results of open windows don't exist yet, so no timer awaits
+  /// them.
+  std::optional<timer_clock> delay = {};
+  /// Its records leave even if no more input comes.
+  bool is_batch = false;
+
   [[nodiscard]] std::int64_t held_ms() const {
     std::int64_t lowest_ms = watermark::unlimited_ms;
     for (const std::optional<std::int64_t>* hold : holds) lowest_ms = std::min(lowest_ms, hold->value_or(lowest_ms));
@@ -73,6 +84,10 @@ class operator_watermarks {
   /// Passes the sources' watermarks on, and returns whether any has changed. A user's processor is idle if it has
   /// forwarded nothing after `idle_before_ms`. Both times are the wall clock's.
   bool update(std::int64_t now_ms, std::int64_t idle_before_ms);
+  /// Passes the sources' timer clocks on. `is_sample` is for a call that directly follows `update`.
+  void update_timer_clocks(std::int64_t now_ms, bool is_sample);
+  /// For the node's timers, which also see the records of the other users of its stores.
+  [[nodiscard]] std::int64_t timer_clock_ms(std::string_view node) const;
   /// After a hold has gone down.
   void update_stores();
 

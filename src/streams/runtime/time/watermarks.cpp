@@ -20,6 +20,7 @@ namespace {
 ///     int64         for release 0.6: the wall clock's time up to which it is idle
 ///     int64         its time. Release 0.6 neither writes nor reads it.
 ///     int8          1 if its snapshot has ended. Releases up to 0.7 neither write nor read it.
+///     int64         its timer clock. Releases up to 0.7 neither write nor read it.
 ///     int64         only after a gap in the input of a joined table: the time of the record behind it
 constexpr std::string_view watermark_header = "moldau.watermark";
 constexpr std::size_t watermark_min_bytes = 25;
@@ -31,6 +32,10 @@ constexpr int idle_repeats = 5;
 constexpr std::chrono::milliseconds stuck_watermark_interval{60'000};
 /// The brokers are asked for the end of an idle partition every second.
 constexpr std::chrono::seconds outage_min{5};
+/// So an answer that is older than this is overdue.
+constexpr std::chrono::seconds answer_age_max{2};
+/// Results count as stuck once they are this late.
+constexpr std::chrono::milliseconds overdue_results_time{25'000};
 /// librdkafka waits up to 10 s between two attempts to connect.
 constexpr std::chrono::seconds producers_recovery_time{15};
 
@@ -81,6 +86,14 @@ watermarks::watermarks(thread_services& with, task& of)
     const node_spec& node = parts.at(name);
     if (parts.is_internal(node.sink.topic)) outputs_[node.sink.topic].sinks.push_back(&node);
   }
+  for (const auto& [name, node] : parts.nodes) {
+    if (!node.is_user_processor) continue;
+    has_timer_clocks_ = true;
+    for (const node_spec* earlier : upstream_of(parts, node)) {
+      if (const auto found = outputs_.find(earlier->sink.topic); found != outputs_.end())
+        found->second.feeds_processor = true;
+    }
+  }
 }
 
 input_progress& watermarks::add_input(const std::string& topic) {
@@ -102,9 +115,9 @@ input_progress& watermarks::add_input(const std::string& topic) {
 
 void watermarks::start() {
   const rt::time_point now = with_.home.now();
-  behind_since_ = checked_at_ = now;
   if (!with_.started_tasks.insert(task_.id()).second) timers_paused_until_ = now + producers_recovery_time;
   for (auto& [topic, input] : inputs_) {
+    input.answered_at = now;
     for (auto& [id, writer] : input.writers) writer.heard_at = now;
   }
   update();
@@ -122,7 +135,10 @@ result<void> watermarks::receive(input_progress& input, const record_view& recor
     next.reached_ms = number_at<std::int64_t>(bytes, watermark_min_bytes);
   }
   constexpr std::size_t snapshot_end_at = watermark_min_bytes + sizeof(std::int64_t);
-  constexpr std::size_t gap_at = snapshot_end_at + 1;
+  constexpr std::size_t timer_clock_at = snapshot_end_at + 1;
+  constexpr std::size_t gap_at = timer_clock_at + sizeof(std::int64_t);
+  input.writers[id].timer_clock_ms =
+      bytes.size() >= gap_at ? number_at<std::int64_t>(bytes, timer_clock_at) : record.timestamp_ms;
   if (bytes.size() >= gap_at + sizeof(std::int64_t)) input.received_gap_ms = number_at<std::int64_t>(bytes, gap_at);
   // An earlier watermark may be of the writer's last run, whose snapshot lacked the records since.
   input.writers[id].has_snapshot_ended |=
@@ -152,7 +168,6 @@ bool watermarks::is_quiet(const input_progress& input) const {
 }
 
 void watermarks::note_lag(input_progress& input, std::optional<std::int64_t> lag, std::int64_t wall_ms) {
-  if (lag) input.answered_at = with_.home.now();
   if (lag == 0) {
     input.is_idle = true;
     return follow_wall_clock(input, wall_ms);
@@ -180,56 +195,36 @@ void watermarks::follow_wall_clock(input_progress& input, std::int64_t wall_ms) 
   input.wall_clock_ms = std::max(input.wall_clock_ms, add_saturated(wall_ms, -*delay_ms));
 }
 
-bool watermarks::is_cut_off(const input_progress& input) const {
-  const rt::time_point now = with_.home.now();
-  if (input.writers.empty()) {
-    return !input.has_news && now - std::max(input.answered_at, input.active_at + idle_) > outage_min;
-  }
-  // The writers' watermarks may be queued behind a record that waits.
-  return !input.waiting_since_ms && std::ranges::any_of(input.writers, [&](const auto& each) {
-    return now - each.second.heard_at > watermark_repeat_interval + outage_min;
-  });
-}
-
-bool watermarks::has_steady_lag() {
-  constexpr std::chrono::seconds sample_interval{10};
-  const rt::time_point now = with_.home.now();
-  if (sampled_time_ms_ >= 0 && now - sampled_at_ < sample_interval) return false;
-  const std::int64_t before_ms = std::exchange(sampled_time_ms_, latest_ms_);
-  const std::chrono::milliseconds progress(sampled_time_ms_ - before_ms);
-  const rt::duration passed = now - std::exchange(sampled_at_, now);
-  return before_ms >= 0 && progress.count() > 0 && progress <= passed;
-}
-
-void watermarks::warn_of_lagging_timers() const {
-  const std::chrono::milliseconds lag(with_.home.wall_ms() - latest_ms_);
-  if (lag <= idle_ || !task_.has_waiting_timer()) return;
-  with_.warn(
-      "task {} doesn't catch up with its input, and its records are {} s old. Its wall-clock timers now fire all the "
-      "same, and may mistake that lag for silence: add threads or instances, or use timers in the stream's time",
-      to_string(task_.id()), lag.count() / 1'000);
-}
-
-bool watermarks::check_up_to_date(bool is_caught_up) {
+void watermarks::note_end(input_progress& input, std::optional<offset> end, std::int64_t wall_ms) {
+  const bool has_missed_answer = std::exchange(input.has_missed_answer, !end);
+  if (!end) return;
   const rt::time_point now = with_.home.now();
   // The thread itself stands still in an outage if it has something to commit.
-  const bool has_stood_still = now - std::exchange(checked_at_, now) > producers_recovery_time;
-  if (has_stood_still || std::ranges::any_of(inputs_, [&](const auto& each) { return is_cut_off(each.second); })) {
-    behind_since_ = behind_since_.value_or(now);
+  if (now - std::exchange(input.answered_at, now) > (has_missed_answer ? outage_min : producers_recovery_time))
     timers_paused_until_ = now + producers_recovery_time;
+  if (now >= timers_paused_until_) input.read_clock.add(wall_ms, end->value() - 1);
+}
+
+std::int64_t watermarks::read_clock_ms(input_progress& input, offset next, bool is_at_end) const {
+  if (!input.writers.empty()) {
+    std::int64_t lowest_ms = INT64_MAX;
+    for (const auto& [id, writer] : input.writers) lowest_ms = std::min(lowest_ms, writer.timer_clock_ms);
+    return lowest_ms;
   }
-  if (!behind_since_) return true;
-  const auto has_ended = [](const auto& each) { return each.second.has_snapshot_ended; };
-  const bool has_read_backlog = now >= timers_paused_until_ && std::ranges::all_of(inputs_, has_ended);
-  if (!has_read_backlog) sampled_time_ms_ = -1;
-  if (has_read_backlog && (is_caught_up || has_steady_lag())) {
-    behind_since_.reset();
-    if (!is_caught_up) warn_of_lagging_timers();
-  } else if (now - *behind_since_ >= stuck_watermark_interval && task_.has_waiting_timer()) {
-    behind_since_ = now;
-    with_.warn("the wall-clock timers of task {} wait until it has caught up with its input", to_string(task_.id()));
-  }
-  return !behind_since_;
+  timer_clock& clock = input.read_clock;
+  clock.pass(next.value());
+  // Between two answers, a fetch is waiting for new records, so short intervals keep their pace.
+  const rt::time_point now = with_.home.now();
+  const bool is_live = is_at_end && !clock.is_waiting() && now - input.answered_at < answer_age_max &&
+                       input.answered_at >= timers_paused_until_;
+  return is_live && clock.time_ms() >= 0 ? with_.home.wall_ms() : clock.time_ms();
+}
+
+bool watermarks::advance_timer_clock(output& of) const {
+  if (!of.feeds_processor || task_.has_cached_results() || task_.has_due_results()) return false;
+  std::int64_t clock_ms = with_.home.wall_ms();
+  for (const node_spec* sink : of.sinks) clock_ms = std::min(clock_ms, task_.timer_clock_ms(*sink));
+  return std::exchange(of.timer_clock_ms, clock_ms) < clock_ms;
 }
 
 watermark watermarks::combine_writers(input_progress& input) const {
@@ -292,14 +287,19 @@ result<void> watermarks::send_marks(record_output& to) {
     const bool ends_snapshot = !each.has_snapshot_ended && std::ranges::none_of(inputs_, is_in_snapshot);
     each.has_snapshot_ended |= ends_snapshot;
     const std::int64_t gap_ms = unsent_gap_ms(topic);
-    if (is_repeated && !ends_snapshot && gap_ms < 0 && now - each.sent_at < repeat) continue;
+    const bool has_clock_moved = advance_timer_clock(each);
+    if (is_repeated && !ends_snapshot && !has_clock_moved && gap_ms < 0 && now - each.sent_at < repeat) continue;
     MOLDAU_TRY(send(each, next, gap_ms, to));
     each.sent = next;
     each.sent_at = now;
   }
   for (auto& [topic, input] : inputs_) input.unsent_gap_ms = -1;
   warn_if_stuck();
-  warn_of_slow_writers();
+  if (now >= next_lag_check_) {
+    next_lag_check_ = now + stuck_watermark_interval;
+    warn_of_slow_writers();
+    warn_of_waiting_timers();
+  }
   warn_of_open_results();
   return {};
 }
@@ -325,6 +325,7 @@ result<void> watermarks::send(const output& of, const watermark& mark, std::int6
                 std::min(now_ms, add_saturated(mark.reached_ms, with_.plan.parts().wall_clock_delay_ms.value_or(0))));
   append_number(bytes, mark.reached_ms);
   bytes.push_back(static_cast<std::byte>(of.has_snapshot_ended));
+  append_number(bytes, of.timer_clock_ms);
   if (gap_ms >= 0) append_number(bytes, gap_ms);
   const header_view header{.key = watermark_header, .value = bytes_view(bytes)};
   const std::string topic = with_.plan.topic_in_cluster(sink.sink.topic);
@@ -337,8 +338,34 @@ result<void> watermarks::send(const output& of, const watermark& mark, std::int6
   return {};
 }
 
+void watermarks::warn_of_waiting_timers() {
+  const std::int64_t before_ms = std::exchange(waiting_clock_ms_, task_.clock_of_waiting_timers_ms());
+  // A clock that keeps its distance, as behind a grace period, isn't stuck.
+  if (before_ms == INT64_MAX || waiting_clock_ms_ >= before_ms + (stuck_watermark_interval.count() * 3 / 4)) return;
+  with_.warn(
+      "the wall-clock timers of task {} fall behind, because they wait for earlier records. If its input or that of "
+      "an earlier task lags, add threads or instances. Otherwise an instance is down, or a transaction is open",
+      to_string(task_.id()));
+}
+
+void watermarks::warn_of_overdue_results() const {
+  const auto is_long_idle = [&](const auto& each) {
+    return with_.home.now() - each.second.active_at >= overdue_results_time;
+  };
+  if (std::ranges::none_of(inputs_, is_long_idle)) return;
+  const node_spec* const node =
+      task_.find_node_with_overdue_results(with_.home.wall_ms() - overdue_results_time.count());
+  if (node == nullptr || !with_.held->placements().is_new_warning("overdue results of " + node->name)) return;
+  with_.warn(
+      "{} holds its last results in task {} until that task gets a later record, whatever other partitions get. To "
+      "send such results without new input, call close_windows_by_wall_clock",
+      name_in_reports(with_.plan.parts(), node->name), to_string(task_.id()));
+}
+
 void watermarks::warn_of_open_results() {
-  if (with_.plan.parts().wall_clock_delay_ms || has_warned_of_open_results_) return;
+  if (with_.plan.parts().wall_clock_delay_ms) return;
+  warn_of_overdue_results();
+  if (has_warned_of_open_results_) return;
   const auto is_long_idle = [&](const auto& each) {
     const input_progress& input = each.second;
     return input.writers.empty() && input.is_idle && with_.home.now() - input.active_at >= stuck_watermark_interval;
@@ -355,8 +382,6 @@ void watermarks::warn_of_open_results() {
 
 /// A writer that works through a backlog comes closer to the others, and isn't reported.
 void watermarks::warn_of_slow_writers() {
-  if (with_.home.now() < next_lag_check_) return;
-  next_lag_check_ = with_.home.now() + stuck_watermark_interval;
   const std::int64_t minute_ms = stuck_watermark_interval.count();
   for (auto& [topic, input] : inputs_) {
     const bool is_live = input.active_ms >= with_.home.wall_ms() - minute_ms;

@@ -9,6 +9,7 @@
 
 #include "streams/runtime/task/task.hpp"
 #include "streams/runtime/thread/thread_services.hpp"
+#include "streams/runtime/time/timer_clock.hpp"
 #include "streams/runtime/time/watermark.hpp"
 #include "streams/topology/time_flow.hpp"
 
@@ -26,6 +27,7 @@ struct input_progress {
     std::int64_t lag_ms = 0;
     /// A watermark since `initial_end` has said so.
     bool has_snapshot_ended = false;
+    std::int64_t timer_clock_ms = -1;
   };
 
   task::input* from = nullptr;
@@ -49,8 +51,11 @@ struct input_progress {
   rt::time_point active_at = {};
   /// For the users' topics, the brokers have confirmed that.
   bool is_idle = false;
-  /// When the brokers last reported its end.
+  /// Of the users' topics: when the brokers last reported the end, whether a request has failed since, and the timer
+  /// clock that follows from those ends.
   rt::time_point answered_at = {};
+  bool has_missed_answer = false;
+  timer_clock read_clock = {};
   /// The time to which the wall clock has moved it.
   std::int64_t wall_clock_ms = -1;
   /// When the brokers last confirmed its end, and until when the wall clock mustn't move it.
@@ -88,10 +93,12 @@ class watermarks {
   }
   /// The task has processed all its input, but for records that wait.
   void note_caught_up() { caught_up_ms_ = with_.home.wall_ms(); }
-  /// Whether the processors' wall-clock timers may fire. After the task's start and after an outage, they wait until it
-  /// has processed the backlog, which would otherwise look like silence, or until it gains no more on its input.
-  /// `is_caught_up` is as in `note_caught_up`.
-  [[nodiscard]] bool check_up_to_date(bool is_caught_up);
+  /// Whether the program has a processor, and so may have timers that need timer clocks.
+  [[nodiscard]] bool has_timer_clocks() const { return has_timer_clocks_; }
+  /// The end of one of the users' partitions at this time of the wall clock; none if the brokers haven't told it.
+  void note_end(input_progress& input, std::optional<offset> end, std::int64_t wall_ms);
+  /// The timer clock of the records that the task has taken from the input. `next` is the first offset that it hasn't.
+  [[nodiscard]] std::int64_t read_clock_ms(input_progress& input, offset next, bool is_at_end) const;
   /// Whether this is one of the users' partitions, and has had no record for the idle time.
   [[nodiscard]] bool is_quiet(const input_progress& input) const;
   /// The lag of a quiet input at this time of the wall clock, open transactions included; none if it is unknown.
@@ -119,6 +126,9 @@ class watermarks {
     rt::time_point sent_at = {};
     /// As `input_progress::has_snapshot_ended`, for all inputs that lead to the topic.
     bool has_snapshot_ended = false;
+    /// Whether a processor follows the topic, and the timer clock for it.
+    bool feeds_processor = false;
+    std::int64_t timer_clock_ms = -1;
   };
 
   void wake_up(input_progress& input);
@@ -128,13 +138,12 @@ class watermarks {
   [[nodiscard]] std::int64_t unsent_gap_ms(const std::string& topic) const;
   result<void> send(const output& of, const watermark& mark, std::int64_t gap_ms, record_output& to) const;
   void follow_wall_clock(input_progress& input, std::int64_t wall_ms) const;
-  /// Whether nothing has been heard of the input for longer than it may be silent.
-  [[nodiscard]] bool is_cut_off(const input_progress& input) const;
-  /// Whether the task's distance from the wall clock has stopped shrinking, although it processes records.
-  [[nodiscard]] bool has_steady_lag();
-  void warn_of_lagging_timers() const;
+  /// Returns whether it has moved.
+  bool advance_timer_clock(output& of) const;
+  void warn_of_waiting_timers();
   void warn_if_stuck();
   void warn_of_slow_writers();
+  void warn_of_overdue_results() const;
   void warn_of_open_results();
 
   thread_services& with_;
@@ -149,13 +158,11 @@ class watermarks {
   rt::time_point waking_until_{};
   /// By the wall clock.
   std::int64_t caught_up_ms_ = -1;
-  /// For `check_up_to_date`: its last call, and since when and at least until when the timers wait.
-  rt::time_point checked_at_{};
-  std::optional<rt::time_point> behind_since_;
+  bool has_timer_clocks_ = false;
+  /// After an outage, the timer clocks wait for the producers.
   rt::time_point timers_paused_until_{};
-  /// For `has_steady_lag`: the task's time at its last sample, and when that was taken.
-  std::int64_t sampled_time_ms_ = -1;
-  rt::time_point sampled_at_{};
+  /// As `task::clock_of_waiting_timers_ms`, at the last check.
+  std::int64_t waiting_clock_ms_ = INT64_MAX;
   bool has_warned_of_open_results_ = false;
   rt::time_point next_tick_{};
   rt::time_point next_warning_{};
