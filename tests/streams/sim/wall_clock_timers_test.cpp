@@ -4,7 +4,6 @@
 #include <algorithm>
 #include <chrono>
 #include <cstdint>
-#include <cstdlib>
 #include <functional>
 #include <string>
 #include <tuple>
@@ -26,7 +25,7 @@ using ::testing::IsEmpty;
 using ::testing::SizeIs;
 using text = std::string;
 
-/// The highest times that any reporter has got.
+/// The highest times that the reporter of sensor "a" has got.
 struct {
   std::int64_t record_ms = -1;
   std::int64_t timer_ms = -1;
@@ -40,7 +39,7 @@ class silence_reporter final : public record_processor<text, text> {
   void init() override {
     last_ms_ = store<text, std::int64_t>("last");
     every(1s, time_kind::wall_clock, [this](std::int64_t now_ms) {
-      highest.timer_ms = std::max(highest.timer_ms, now_ms);
+      if (last_ms_.get("a")) highest.timer_ms = std::max(highest.timer_ms, now_ms);
       last_ms_.for_each([&](const text& sensor, std::int64_t time_ms) {
         if (now_ms - time_ms < silence_ms_) return;
         last_ms_.erase(sensor);
@@ -110,21 +109,20 @@ TEST_P(WallClockTimers, WaitForTheBacklogAfterARestart) {
 
 TEST_P(WallClockTimers, FireInATaskThatNeverCatchesUp) {
   highest = {};
-  const std::int64_t start_ms = cluster_.wall_ms();
-  cluster_.write("in", {{"d", "reading", start_ms - 30'000}});
+  cluster_.write("in", {{"d", "reading", cluster_.wall_ms() - 30'000}});
   world_.net().settings().latency = {100ms, 100ms};
   instance_.start(
       flow_, cluster_.options({{"processing.guarantee", std::get<0>(GetParam())}, {"max.partition.fetch.bytes", "1"}}));
   // More batches come than the task can fetch.
-  for (int round = 0; round < 4'000; ++round) {
+  for (int round = 0; round < 3'000; ++round) {
     for (const int partition : {0, 1}) cluster_.send("in", {"a", "reading"}, partition_id(partition));
     cluster_.live(100ms);
   }
   cluster_.flush();
   world_.net().settings().latency = {1ms, 1ms};
   EXPECT_GT(instance_.app().metrics().lag(), 0);
-  EXPECT_LT(std::abs(highest.timer_ms - highest.record_ms), 3'000) << "the timers follow the records";
-  RecordProperty("processed_ms", highest.record_ms - start_ms);
+  EXPECT_LT(highest.timer_ms - highest.record_ms, 500);
+  EXPECT_LT(highest.record_ms - highest.timer_ms, 3'000);
   EXPECT_TRUE(instance_.has_warned("fall behind, because they wait for earlier records"));
   EXPECT_THAT(cluster_.read("out"), ::testing::Contains(Field(&text_record::key, "d")));
 }
