@@ -350,7 +350,7 @@ class topology_driver::impl final : streams::task_surroundings, streams::record_
   [[nodiscard]] std::string dead_letter_topic() const override { return options_.dead_letter_topic; }
   void count_dropped(std::string_view node, std::string_view why) override {
     if (!std::exchange(has_dropped_, true))
-      warn_once(fmt::format("step {} dropped a record: {}; further ones aren't reported", node, why));
+      warn_once(fmt::format("{} dropped a record: {}; further ones aren't reported", node, why));
   }
   [[nodiscard]] std::int64_t wall_clock_ms() const override { return wall_clock_ms_; }
   [[nodiscard]] std::int64_t time_max_ms() const override { return streams::plausible_time_max_ms; }

@@ -77,11 +77,13 @@ std::string name_in_reports(const topology_parts& parts, std::string_view name) 
     return each.starts_with("KSTREAM-") || each.starts_with("KTABLE-") || each.contains("STATE-STORE-");
   };
   const auto node = parts.nodes.find(name);
-  if (node == parts.nodes.end()) return "store " + std::string(name);
+  // The log describes a generated name in words.
+  const auto with_kind = [&](const char* kind) { return (is_generated(name) ? "" : kind) + std::string(name); };
+  if (node == parts.nodes.end()) return with_kind("store ");
   const std::vector<std::string>& stores = node->second.stores;
   const bool is_known_by_store =
       is_generated(name) && node->second.joined_table.empty() && !stores.empty() && !is_generated(stores.front());
-  return is_known_by_store ? "store " + stores.front() : "step " + std::string(name);
+  return is_known_by_store ? "store " + stores.front() : with_kind("step ");
 }
 
 void late_records::count_dropped(std::string_view node, const newest_record& cause) {
