@@ -163,6 +163,17 @@ void name_aggregate(const streams::table_position& of, std::int64_t aggregate, c
   if (node->second.windows->emits_on_close) streams::set_aggregate_order(*of.at.in, of.at.node, false);
 }
 
+/// See `store_contents::steps`.
+void name_steps(const streams::table_position& of, const std::string& steps, bool depends_on_steps,
+                bool accepts_change) {
+  for (const std::string& store : of.rows->stores()) {
+    streams::store_contents& contents = of.at.in->parts().contents[store];
+    contents.steps = steps;
+    contents.depends_on_steps = depends_on_steps;
+    contents.accepts_changed_steps = accepts_change;
+  }
+}
+
 void copy_arguments(const python_topology& in) {
   *in.copies_arguments = true;
 }
@@ -341,6 +352,7 @@ void bind_builder(module_functions& to) {
   to.add<topology_warnings>("warnings");
   to.add<add_topology_warning>("warn");
   to.add<name_aggregate>("name_aggregate");
+  to.add<name_steps>("name_steps");
   to.add<copy_arguments>("copy_arguments");
   to.add<describe_topology>("describe");
   to.add<optimize_topology>("optimize");

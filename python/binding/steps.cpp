@@ -81,15 +81,24 @@ void run_peek(const step_function& look, untyped_record in, context& here) {
   here.forward(in);
 }
 
-/// Whether the program itself makes the nulls that reach a step behind this node: the tombstones of merged sessions, or
-/// the results of a function that a filter follows.
-bool has_own_nulls(const streams::topology_parts& parts, const std::string& name, bool is_filter) {
+constexpr std::string_view null_was_dropped =
+    "its value is null, and its stream wasn't read with nulls=True. If it is a tombstone, its deleted row or replaced "
+    "session stays in the results: pass nulls=True to stream() or to_stream(), and forward a value of None. For "
+    "windows, emit_on_close() sends no tombstones";
+
+/// Whether this node's function may return None on purpose, for a filter behind it.
+bool has_own_nulls(const streams::topology_parts& parts, const std::string& name) {
+  const auto found = parts.nodes.find(name);
+  return found != parts.nodes.end() && (found->second.is_user_processor || name.starts_with("KSTREAM-MAP"));
+}
+
+/// Whether the tombstones of replaced sessions reach the node.
+bool follows_sessions(const streams::topology_parts& parts, const std::string& name) {
   const auto found = parts.nodes.find(name);
   if (found == parts.nodes.end()) return false;
   const streams::node_spec& node = found->second;
-  if (node.windows) return node.windows->size_ms == 0;
-  if (is_filter && (node.is_user_processor || name.starts_with("KSTREAM-MAP"))) return true;
-  return node.parents.size() == 1 && has_own_nulls(parts, node.parents.front(), /*is_filter=*/false);
+  if (node.windows) return node.windows->size_ms == 0 && !node.windows->emits_on_close;
+  return node.parents.size() == 1 && follows_sessions(parts, node.parents.front());
 }
 
 flow_position add_stream_step(const flow_position& from, const std::string& kind, const function_ptr& function,
@@ -99,14 +108,14 @@ flow_position add_stream_step(const flow_position& from, const std::string& kind
       {"FLATMAP", run_flat_map},      {"PEEK", run_peek},   {"FLATMAPVALUES", run_flat_map_values},
       {"KEY-SELECT", run_select_key}, {"FOREACH", run_peek}};
   const bool forwards_nulls = kind == "MAPVALUES" || kind == "PEEK";
-  const bool expects_nulls = has_own_nulls(from.in->parts(), from.node, kind == "FILTER");
+  const bool expects_nulls =
+      kind == "FILTER" && has_own_nulls(from.in->parts(), from.node) && !follows_sessions(from.in->parts(), from.node);
   return streams::add_step(from, "KSTREAM-" + kind + "-", name,
                            streams::detail::supply([function, forwards_nulls, expects_nulls, run = steps.at(kind)](
                                                        const untyped_record& in, context& here) {
                              if (function->accepts(in.value)) return run(*function, in, here);
                              if (forwards_nulls) return here.forward(in);
-                             if (!expects_nulls)
-                               here.drop("its value is null, and its stream wasn't read with nulls=True");
+                             if (!expects_nulls) here.drop(null_was_dropped);
                            }));
 }
 
@@ -122,7 +131,8 @@ flow_position add_splitter(const flow_position& from, const std::vector<std::opt
         const auto taken = std::ranges::find_if(conditions, [&](const std::optional<function_ptr>& each) {
           return !each || ((*each)->accepts(in.value) && (*each)->test(in.key, in.value));
         });
-        if (taken != conditions.end()) here.forward_to(static_cast<std::size_t>(taken - conditions.begin()), in);
+        if (taken != conditions.end()) return here.forward_to(static_cast<std::size_t>(taken - conditions.begin()), in);
+        if (!conditions.empty() && !(*conditions.front())->accepts(in.value)) here.drop(null_was_dropped);
       }));
 }
 

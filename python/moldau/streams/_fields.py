@@ -55,7 +55,9 @@ class NativeStep:
     """A function that the engine can run by itself."""
 
     def __init__(self, operation: Operation, path: tuple[str, ...], function: Callable[..., Any],
-                 operand: bytes = b"") -> None:
+                 operand: bytes = b"", description: object = None) -> None:
+        # For fingerprints, which mustn't depend on this module's code.
+        self._description = description or (int(operation), path, operand)
         self._operation = operation
         self._path = path
         self._function = function
@@ -71,12 +73,12 @@ class NativeStep:
     def __and__(self, other: NativeStep) -> Condition:
         if not isinstance(other, NativeStep):
             raise TypeError(_NEEDS_PARENTHESES)
-        return _python_condition(lambda value: bool(self(value) and other(value)))
+        return _python_condition(lambda value: bool(self(value) and other(value)), "and", self, other)
 
     def __or__(self, other: NativeStep) -> Condition:
         if not isinstance(other, NativeStep):
             raise TypeError(_NEEDS_PARENTHESES)
-        return _python_condition(lambda value: bool(self(value) or other(value)))
+        return _python_condition(lambda value: bool(self(value) or other(value)), "or", self, other)
 
     def __rand__(self, other: object) -> NoReturn:
         raise TypeError(_NEEDS_PARENTHESES)
@@ -84,15 +86,15 @@ class NativeStep:
     __ror__ = __rand__
 
     def __invert__(self) -> Condition:
-        return _python_condition(lambda value: not self(value))
+        return _python_condition(lambda value: not self(value), "not", self)
 
 
 class Condition(NativeStep):
     """A comparison of a field with a constant, for `filter` and `branch`. `&`, `|` and `~` combine conditions."""
 
 
-def _python_condition(test: Callable[[Any], bool]) -> Condition:
-    return Condition(Operation.NONE, (), test)
+def _python_condition(test: Callable[[Any], bool], *description: object) -> Condition:
+    return Condition(Operation.NONE, (), test, description=description)
 
 
 def _comparable(value: Any) -> Any:
@@ -147,7 +149,7 @@ class Field(NativeStep):
                     return default
             return value
 
-        super().__init__(Operation.FIELD, path, read)
+        super().__init__(Operation.FIELD, path, read, description=("field", path, () if default is _REQUIRED else (default,)))
 
     def _compare(self, operation: Operation, compare: Callable[[Any, Any], Any], constant: object) -> Condition:
         other = _checked_constant(constant)
@@ -156,7 +158,7 @@ class Field(NativeStep):
             found = _comparable(self(value))
             return compare(found, _with_type_of(found, other))
 
-        return Condition(operation, self._path, holds, JSON.encode(other) or b"null")
+        return Condition(operation, self._path, holds, JSON.encode(other) or b"null", (int(operation), self, other))
 
     def isin(self, constants: Iterable[object]) -> Condition:
         """Holds if the field equals one of the constants."""
@@ -171,7 +173,7 @@ class Field(NativeStep):
                 parsed[type(found)] = frozenset(_with_type_of(found, each) for each in allowed)
             return isinstance(found, Hashable) and found in parsed.get(type(found), allowed)
 
-        return _python_condition(holds)
+        return _python_condition(holds, "in", self, allowed)
 
     def __eq__(self, constant: object) -> Condition:  # type: ignore[override]
         return self._compare(Operation.EQUAL, operator.eq, constant)

@@ -9,6 +9,7 @@ from typing import Any, Generic, Union, overload
 
 from .. import _native
 from ._fields import AS_FLOATS, FINISH_MEAN, MERGE_MEANS, Operation, field_name, fold
+from ._fingerprints import reads_field, remember_steps
 from ._graph import Formats, Function, Graph
 from ._options import Store, Windows
 from ._records import Windowed
@@ -86,7 +87,8 @@ class GroupedStream(Generic[K, V]):
     """
 
     def __init__(self, graph: Graph, at: _native.Position, formats: Formats, nulls: bool,
-                 windowing: _Windowing = _Windowing()) -> None:
+                 windowing: _Windowing = _Windowing(), key_choice: object = None) -> None:
+        self._key_choice = key_choice
         self._graph = graph
         self._at = at
         self._formats = formats
@@ -95,14 +97,15 @@ class GroupedStream(Generic[K, V]):
 
     def windowed(self, windows: Windows) -> GroupedStream[Windowed[K], V]:
         """Gathers the records of each window. Records that come after a window's grace period are dropped."""
-        return GroupedStream(self._graph, self._at, self._formats, self._nulls, self._windowing.begin(self._graph, windows))
+        return GroupedStream(self._graph, self._at, self._formats, self._nulls, self._windowing.begin(self._graph, windows),
+                             self._key_choice)
 
     def emit_on_close(self) -> GroupedStream[K, V]:
         """The aggregate that follows sends one final result for each window, once the stream's time has closed it."""
         if self._windowing.windows is None or self._windowing.windows.kind == "unlimited":
             raise TypeError("emit_on_close needs windows that close")
         return GroupedStream(self._graph, self._at, self._formats, self._nulls,
-                             dataclasses.replace(self._windowing, emits_on_close=True))
+                             dataclasses.replace(self._windowing, emits_on_close=True), self._key_choice)
 
     def count(self, store: Store | str = "") -> Table[K, int]:
         """The number of records of each key, as INT64."""
@@ -181,6 +184,8 @@ class GroupedStream(Generic[K, V]):
         formats = Formats(self._windowing.result_key(self._graph, self._formats.key), value)
         rows = _native.aggregate(self._at, kind, how, self._windowing.native(formats.key),
                                  self._graph.store(store, formats))
+        if self._key_choice is not None:
+            remember_steps(rows, store, self._key_choice, reads_field(self._key_choice))
         return Table(self._graph, rows, formats)
 
 
@@ -241,7 +246,8 @@ class GroupedTable(Generic[K, V]):
     A key that has lost its last row keeps its aggregate, such as a count of 0. A further `group_by` leaves it out.
     """
 
-    def __init__(self, graph: Graph, at: _native.Position, formats: Formats) -> None:
+    def __init__(self, graph: Graph, at: _native.Position, formats: Formats, steps: tuple[object, ...]) -> None:
+        self._steps = steps
         self._graph = graph
         self._at = at
         self._formats = formats
@@ -252,7 +258,11 @@ class GroupedTable(Generic[K, V]):
 
     def sum(self, of: Number[V] = None, store: Store | str = "", *, formerly: str = "") -> Table[K, Any]:
         """The exact sum of a field of the rows, or of the rows themselves, as JSON."""
-        exact = self.aggregate(None, fold(Operation.ADD, of), fold(Operation.SUBTRACT, of), store, value=_NUMBERS)
+        serde = self._graph.aggregate_serde(None, _NUMBERS)
+        add, subtract = (self._graph.function(fold(each, of), 2) for each in (Operation.ADD, Operation.SUBTRACT))
+        # Commits record a field by itself, so that `formerly` can rename it.
+        exact = self._table("KTABLE-AGGREGATE", _aggregating(serde, None, add, subtract, None), serde, store,
+                            "field" if field_name(of) else of)
         return _with_numbers_like(self._formats.value, _remembered_as(Operation.ADD, exact, of, formerly))
 
     def reduce(self, add: Callable[[V, V], V | Delete], subtract: Callable[[V, V], V | Delete],
@@ -261,7 +271,7 @@ class GroupedTable(Generic[K, V]):
         serde = self._graph.state_serde(self._formats.value)
         how = _native.aggregating(serde._codec, serde._codec, None, True, self._graph.function(add, 2, may_take_key=False),
                                   self._graph.function(subtract, 2, may_take_key=False), None)
-        return self._table("KTABLE-REDUCE", how, serde, store)
+        return self._table("KTABLE-REDUCE", how, serde, store, add, subtract)
 
     @overload
     def aggregate(self, first: Untyped, add: Callable[[Any, V], object], subtract: Function, store: Store | str = "", *,
@@ -281,9 +291,10 @@ class GroupedTable(Generic[K, V]):
         """As `GroupedStream.aggregate`, and `subtract` takes an old row back."""
         serde = self._graph.aggregate_serde(first, value)
         how = _aggregating(serde, first, self._graph.function(add, 2), self._graph.function(subtract, 2), None)
-        return self._table("KTABLE-AGGREGATE", how, serde, store)
+        return self._table("KTABLE-AGGREGATE", how, serde, store, add, subtract)
 
-    def _table(self, kind: str, how: _native.Aggregation, value: Serde, store: Store | str) -> Table:
+    def _table(self, kind: str, how: _native.Aggregation, value: Serde, store: Store | str, *functions: object) -> Table:
         formats = Formats(self._formats.key, value)
         rows = _native.aggregate(self._at, kind, how, None, self._graph.store(store, formats))
+        remember_steps(rows, store, (*self._steps, *functions), True)
         return Table(self._graph, rows, formats)

@@ -45,6 +45,9 @@ class Store:
     """Makes a table without windows versioned: it keeps each row's versions for this long."""
     topic_settings: Mapping[str, str] = dataclasses.field(default_factory=dict)
     """Of the changelog topic, by Kafka's names."""
+    accept_steps: str = ""
+    """Says that a change of the steps before an aggregate is harmless: the fingerprint from the application's message,
+    which accepts only this version of the steps, or "any"."""
 
     @property
     def retention_ms(self) -> int | None:

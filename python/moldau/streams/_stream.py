@@ -40,7 +40,9 @@ class Stream(Generic[K, V]):
     """
 
     def __init__(self, graph: Graph, at: _native.Position, formats: Formats, nulls: bool,
-                 changes_key: bool = False, is_computed: bool = False) -> None:
+                 changes_key: bool = False, is_computed: bool = False, key_choice: object = "record key") -> None:
+        # The function of the `select_key` that has chosen the keys, or None after another change of key.
+        self._key_choice = None if changes_key else key_choice
         # The values are results of the program's functions, and no copies of a topic's bytes.
         self._is_computed = is_computed
         self._graph = graph
@@ -165,7 +167,9 @@ class Stream(Generic[K, V]):
     def select_key(self, choose: Function, *, key: SerdeLike = None, name: str = "") -> Stream:
         """Gives each record the key that `choose` returns."""
         formats = Formats(result_serde(choose, key, self._graph.default_key(self._formats.key)), self._formats.value)
-        return self._next(self._step("KEY-SELECT", choose, name), formats, changes_key=True)
+        keyed = self._next(self._step("KEY-SELECT", choose, name), formats, changes_key=True)
+        keyed._key_choice = choose
+        return keyed
 
     @overload
     def peek(self, look: Callable[[V], object], *, name: str = "") -> Stream[K, V]: ...
@@ -201,7 +205,8 @@ class Stream(Generic[K, V]):
         """Both streams in one, with the serdes of this one, and without any order between them."""
         self._graph.check_same(other._graph)
         return Stream(self._graph, _native.merge(self._at, other._at, name), self._formats, self._nulls,
-                      not self._formats.key._writes_like(other._formats.key), self._is_computed and other._is_computed)
+                      not self._formats.key._writes_like(other._formats.key), self._is_computed and other._is_computed,
+                      self._key_choice)
 
     def serialized_with(self, *, key: SerdeLike = None, value: SerdeLike = None) -> Stream[K, V]:
         """The same records with other serdes. After a new key serde, the next grouping or join repartitions."""
@@ -252,7 +257,7 @@ class Stream(Generic[K, V]):
 
     def group_by_key(self) -> GroupedStream[K, V]:
         """Gathers the records of each key, for aggregates and windows."""
-        return GroupedStream(self._graph, self._at, self._formats, self._nulls)
+        return GroupedStream(self._graph, self._at, self._formats, self._nulls, key_choice=self._key_choice)
 
     @overload
     def group_by(self, choose: Callable[[V], K2], *, key: SerdeLike = None, name: str = "") -> GroupedStream[K2, V]: ...
@@ -314,10 +319,10 @@ class Stream(Generic[K, V]):
         return self._join(OUTER, other, make, windows, None, None, value, name, store)
 
     def _next(self, at: _native.Position, formats: Formats, changes_key: bool = False) -> Stream:
-        return Stream(self._graph, at, formats, self._nulls, changes_key, self._is_computed)
+        return Stream(self._graph, at, formats, self._nulls, changes_key, self._is_computed, self._key_choice)
 
     def _computed(self, at: _native.Position, formats: Formats, changes_key: bool = False) -> Stream:
-        return Stream(self._graph, at, formats, self._nulls, changes_key, is_computed=True)
+        return Stream(self._graph, at, formats, self._nulls, changes_key, True, self._key_choice)
 
     def _step(self, kind: str, function: Function, name: str) -> _native.Position:
         return _native.stream_step(self._at, kind, self._graph.function(function, nulls=self._nulls), name)

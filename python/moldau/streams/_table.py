@@ -23,7 +23,9 @@ class Table(Generic[K, V]):
     rows only if `store` has a name.
     """
 
-    def __init__(self, graph: Graph, rows: _native.Rows, formats: Formats) -> None:
+    def __init__(self, graph: Graph, rows: _native.Rows, formats: Formats, steps: tuple[object, ...] = ()) -> None:
+        # The steps that compute the rows from those of the nearest topics and aggregates.
+        self._steps = steps
         self._graph = graph
         self._rows = rows
         self._formats = formats
@@ -36,7 +38,7 @@ class Table(Generic[K, V]):
     def filter(self, keep: Function, store: Store | str = "") -> Table:
         """Keeps the rows for which `keep` returns a true value."""
         rows = _native.filter_rows(self._rows, self._graph.function(keep), self._graph.store(store, self._formats))
-        return Table(self._graph, rows, self._formats)
+        return Table(self._graph, rows, self._formats, (*self._steps, "filter", keep))
 
     @overload
     def map_values(self, change: Callable[[V], R | None], store: Store | str = "", *,
@@ -50,7 +52,7 @@ class Table(Generic[K, V]):
         formats = self._result_formats(change, value)
         rows = _native.map_rows(self._rows, self._graph.function(change), formats.value._codec,
                                 self._graph.store(store, formats))
-        return Table(self._graph, rows, formats)
+        return Table(self._graph, rows, formats, (*self._steps, "map", change))
 
     def to_stream(self, *, nulls: bool = False, name: str = "") -> Stream[K, V]:
         """Every change of a row as a record. With `nulls`, the stream's functions are called for deletions too."""
@@ -71,12 +73,13 @@ class Table(Generic[K, V]):
                           as_serde(value, self._graph.defaults.value))
         keys = self._graph.keys(formats.key)._codec
         at = _native.regroup(self._rows, self._graph.function(choose), keys, name)
-        return GroupedTable(self._graph, _native.with_codecs(at, keys, formats.value._codec, False), formats)
+        return GroupedTable(self._graph, _native.with_codecs(at, keys, formats.value._codec, False), formats,
+                            (*self._steps, "group", choose))
 
     def suppress(self, until: Suppression, *, name: str = "") -> Table[K, V]:
         """Holds changes back, so that fewer come out: see `until_window_closes` and `until_time_limit`."""
         rows = _native.suppress(self._rows, until.wait_ms, until.max_records, until.max_bytes, name)
-        return Table(self._graph, rows, self._formats)
+        return Table(self._graph, rows, self._formats, self._steps)
 
     @overload
     def join(self, other: Table[Any, W], make: Callable[[V, W], R], store: Store | str = "", *, on: Function | None = None,
@@ -130,7 +133,7 @@ class Table(Generic[K, V]):
         rows = _native.join_tables(self._rows, other._rows, None if on is None else self._graph.function(on),
                                    self._graph.function(make, 2), kind, formats.value._codec,
                                    self._graph.store(store, formats))
-        return Table(self._graph, rows, formats)
+        return Table(self._graph, rows, formats, (*self._steps, "join", kind, other._steps, on, make))
 
 
 class GlobalTable(Generic[K, V]):

@@ -100,6 +100,17 @@ void copartition(topology& in, const std::string& left_node, const std::string& 
   if (placing.size() > 1) repartition_inputs(in, placing);
 }
 
+bool gather_merged_keys(topology& in, const std::string& node) {
+  const topology_parts& parts = in.parts();
+  if (!parts.repartitions_joins || !parts.watermark_idle_ms) return true;
+  std::set<std::string> placing;
+  collect_placing_sources(parts, node, placing);
+  const auto reads_one_topic = [&](const std::string& source) { return parts.at(source).source.topics.size() == 1; };
+  if (!std::ranges::all_of(placing, reads_one_topic)) return false;
+  if (placing.size() > 1) copartition(in, node, node);
+  return true;
+}
+
 void partition_for_lookups(topology& in, const std::string& table_node) {
   std::set<std::string> placing;
   collect_placing_sources(in.parts(), table_node, placing);

@@ -15,6 +15,10 @@ namespace moldau::streams {
 /// `builder_options::repartition_joins`, the application ensures both.
 void copartition(topology& in, const std::string& left_node, const std::string& right_node);
 
+/// The same setting brings the equal keys of merged topics to one task. Returns false if a source reads several topics
+/// or a pattern, so that the caller has to repartition the node's records.
+[[nodiscard]] bool gather_merged_keys(topology& in, const std::string& node);
+
 /// The same setting puts this table's rows where the application's partitioner sends their keys.
 void partition_for_lookups(topology& in, const std::string& table_node);
 

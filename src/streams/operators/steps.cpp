@@ -8,6 +8,7 @@
 #include "bytes/murmur2.hpp"
 #include "moldau/streams/calls.hpp"
 #include "streams/operators/empty_groups.hpp"
+#include "streams/operators/join_sides.hpp"
 #include "streams/operators/operator_time.hpp"
 #include "streams/operators/skipped_rows.hpp"
 #include "streams/state/versioned_store.hpp"
@@ -157,7 +158,9 @@ flow_position repartition(const flow_position& from, const std::string& name, st
 }
 
 flow_position gather_keys(const flow_position& from, const std::string& name) {
-  return from.key_changed ? add_repartition_topic(from, name, {}) : from;
+  // Without serdes there can be no topic. The application then warns if it finds a key in two partitions.
+  const bool needs_topic = from.key_changed || (!gather_merged_keys(*from.in, from.node) && from.key && from.value);
+  return needs_topic ? add_repartition_topic(from, name, {}) : from;
 }
 
 }  // namespace moldau::streams

@@ -63,7 +63,7 @@ store_route route_of_group(const application_plan& plan, std::size_t number, con
   }
   const input_writers writers = writers_of(plan.parts(), plan.groups[number]);
   if (writers.has_foreign_topic) return out;
-  out.partitioner = producer.partitioner;
+  out.partitioner = plan.partitioner_of(number, producer.partitioner);
   if (!writers.has_own_producer) {
     out.needs_partitioner = "its input is written by a sink with a partitioner of its own";
   } else if (producer.ignore_keys && producer.partitioner == client::partitioner::java) {

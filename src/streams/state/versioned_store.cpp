@@ -196,7 +196,7 @@ class versioned_rows final : public versioned_store, public row_lookups {
   [[noreturn]] void refuse_format() const {
     throw std::runtime_error(
         fmt::format("store {} is versioned, but its rows were written without history_ms or by Kafka Streams: run "
-                    "`moldau streams reset APPLICATION_ID --execute`",
+                    "`moldau streams reset` with the application's id and `--execute`",
                     name_));
   }
 

@@ -148,7 +148,7 @@ class partition_counts {
     return out;
   }
 
-  /// Internal topics without a number of their own take that of the others.
+  /// Internal topics without a number of their own take that of the others, and new ones that of existing ones.
   result<void> even_out(const std::set<std::string>& topics) {
     const auto adapts = [&](const std::string& topic) {
       const auto internal = parts_.internal_topics.find(topic);
@@ -156,10 +156,12 @@ class partition_counts {
     };
     std::int32_t fixed = 0;
     std::int32_t most = 0;
+    std::int32_t kept = 0;
     std::vector<std::string> named;
     std::set<std::int32_t> different;
     for (const std::string& topic : topics) {
       most = std::max(most, of(topic));
+      if (kept_.contains(topic)) kept = std::max(kept, of(topic));
       if (adapts(topic)) continue;
       fixed = of(topic);
       different.insert(fixed);
@@ -171,6 +173,7 @@ class partition_counts {
                               "behind one of them",
                               fmt::join(named, ", ")));
     }
+    if (kept > 0) most = kept;
     for (const std::string& topic : topics) {
       if (adapts(topic)) counts_[topic] = named.empty() ? most : fixed;
     }
@@ -183,7 +186,29 @@ class partition_counts {
   std::set<std::string> kept_;
 };
 
+/// The partitions that a repartition topic has, or else those of an existing changelog of the tasks that read it.
+std::optional<std::int32_t> find_existing_count(const application_plan& plan, const std::string& topic,
+                                                const std::map<std::string, std::int32_t>& existing) {
+  if (const auto found = existing.find(plan.topic_in_cluster(topic)); found != existing.end()) return found->second;
+  const topology_parts& parts = plan.parts();
+  const auto reads = [&](const std::string& node) {
+    return std::ranges::count(parts.at(node).source.topics, topic) > 0;
+  };
+  for (std::size_t group = 0; parts.repartitions_joins && group < plan.groups.size(); ++group) {
+    if (std::ranges::none_of(plan.groups[group].nodes, reads)) continue;
+    for (const store_spec* store : plan.stores_of({.subtopology = static_cast<std::int32_t>(group)})) {
+      if (const auto found = existing.find(plan.changelog_of(*store)); found != existing.end()) return found->second;
+    }
+  }
+  return std::nullopt;
+}
+
 }  // namespace
+
+client::partitioner application_plan::partitioner_of(std::size_t subtopology, client::partitioner usual) const {
+  const auto kept = kept_partitioners.find(subtopology);
+  return kept == kept_partitioners.end() ? usual : kept->second;
+}
 
 std::string application_plan::topic_in_cluster(std::string_view topic) const {
   return parts().is_internal(topic) ? fmt::format("{}-{}", application_id, topic) : std::string(topic);
@@ -256,9 +281,8 @@ result<application_plan> plan_application(std::shared_ptr<const topology> of, st
   for (const subtopology& group : out.groups) MOLDAU_TRY(check_patterns_match(parts, group, reads));
   partition_counts counts(parts, reads, partitions);
   for (const auto& [name, topic] : parts.internal_topics) {
-    const auto found = existing.find(out.topic_in_cluster(name));
-    if (found != existing.end() && !topic.partitions && topic.partitioned_like.empty())
-      counts.keep(name, found->second);
+    if (topic.partitions || !topic.partitioned_like.empty()) continue;
+    if (const auto count = find_existing_count(out, name, existing)) counts.keep(name, *count);
   }
   MOLDAU_TRY(counts.settle(out.groups));
   for (const auto& [name, topic] : parts.internal_topics) {

@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "moldau/client/producer.hpp"
 #include "moldau/core/result.hpp"
 #include "streams/topology/task_id.hpp"
 #include "streams/topology/topology_parts.hpp"
@@ -55,9 +56,13 @@ struct application_plan {
   bool may_have_abandoned_topics = false;
   /// Of the users' topics that the sinks write, and whose records expire by their own timestamps.
   std::map<std::string, std::int64_t> output_retentions_ms;
+  /// By sub-topology: its repartition topics are written with this partitioner, which has placed its stores' rows.
+  std::map<std::size_t, client::partitioner> kept_partitioners;
 
   [[nodiscard]] const topology_parts& parts() const { return of->parts(); }
   [[nodiscard]] std::string topic_in_cluster(std::string_view topic) const;
+  /// The partitioner of the repartition topics that a sub-topology reads. `usual` is the application's.
+  [[nodiscard]] client::partitioner partitioner_of(std::size_t subtopology, client::partitioner usual) const;
   /// The input for a topic of the cluster, by name or by pattern; `partitions` is 0 if the topic is newer than the
   /// plan. None if no task reads it, or if two patterns match it, which `plan_application` refuses.
   [[nodiscard]] std::optional<task_input> input_of(std::string_view topic) const;
@@ -74,7 +79,8 @@ struct application_plan {
 
 /// Works out the tasks and the internal topics. `partitions` says how many the source topics have; a source with a
 /// pattern reads those of them that it matches. A sub-topology without any topic has no tasks.
-/// A repartition topic in `existing` keeps its number, unless the program or a join needs another.
+/// A repartition topic in `existing` keeps its number, unless the program or a join needs another. With
+/// `repartitions_joins`, a new one takes the number of its readers' changelogs in `existing`.
 /// Errors: `errc::unknown_topic_or_partition` for topics that are missing, and for a pattern without a match if the
 /// size of an internal topic depends on it; `errc::invalid_partitions` where streams that meet have different numbers;
 /// `errc::invalid_argument` if two patterns match one topic.

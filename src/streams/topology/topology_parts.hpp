@@ -153,6 +153,11 @@ struct store_contents {
   /// The field that it aggregates, and that field's former name. Empty if unknown.
   std::string field = {};
   std::string former_field = {};
+  /// An interpreter's fingerprint of the steps between a table and its aggregate, or of a stream's grouping.
+  std::string steps = {};
+  /// A change of `steps` gives wrong rows, unless the program has accepted it. Otherwise it only may.
+  bool depends_on_steps = false;
+  bool accepts_changed_steps = false;
 };
 
 /// A serde that a program has named for the records of a node, and that takes a `serde_context`.

@@ -1,5 +1,6 @@
 """Stream time, late records, and the driver's likeness to an application."""
 
+import contextlib
 import decimal
 import os
 import tempfile
@@ -9,6 +10,22 @@ from datetime import timedelta
 import moldau.streams as ms
 
 SECOND = timedelta(seconds=1)
+
+
+@contextlib.contextmanager
+def driver_warnings():
+    """The driver writes its warnings to the process's standard error. The list has them after the block."""
+    lines = []
+    with tempfile.TemporaryFile("w+") as log:
+        before = os.dup(2)
+        os.dup2(log.fileno(), 2)
+        try:
+            yield lines
+        finally:
+            os.dup2(before, 2)
+            os.close(before)
+        log.seek(0)
+        lines.extend(log)
 
 
 class Time(unittest.TestCase):
@@ -22,25 +39,28 @@ class Time(unittest.TestCase):
             driver.send("in", "k", value)
         self.assertEqual(driver.table("sums"), {ms.Windowed("k", 0, 1000): 3})
 
+    def test_a_map_warns_when_it_drops_a_replaced_session_and_its_advice_works(self):
+        def results(nulls):
+            flow = ms.Builder(edition=2027)
+            windows = ms.sessions(5 * SECOND, grace=timedelta(0))
+            counts = flow.stream("in").group_by_key().windowed(windows).count("s").to_stream(nulls=nulls)
+            counts.map(lambda session, count: (f"{session.start_ms}-{session.end_ms}", count)).to("out")
+            driver = ms.TopologyDriver(flow)
+            with driver_warnings() as warnings:
+                for time_ms in range(3):
+                    driver.send("in", "k", 1, time_ms)
+            return {record.key: record.value for record in driver.take("out")}, "".join(warnings)
+
+        self.assertIn("pass nulls=True", results(nulls=False)[1])
+        self.assertEqual(results(nulls=True), ({"0-0": None, "0-1": None, "0-2": 3}, ""))
+
     def test_the_programs_own_nulls_are_left_out_without_a_warning(self):
-        events = self.flow.stream("in")
-        sessions = events.group_by_key().windowed(ms.sessions(60 * SECOND)).count("s").to_stream()
-        sessions.map(lambda key, count: (key.key, count), key=ms.TEXT, value=ms.JSON).to("sessions")
-        events.map_values(lambda value: value or None).filter(lambda value: value is not None).to("kept")
+        self.flow.stream("in").map_values(lambda value: value or None).filter(lambda value: value is not None).to("kept")
         driver = ms.TopologyDriver(self.flow)
-        # The driver writes its warnings to the process's standard error.
-        with tempfile.TemporaryFile() as log:
-            before = os.dup(2)
-            os.dup2(log.fileno(), 2)
-            try:
-                for value in (0, 1, 2):
-                    driver.send("in", "k", value, 1000 * value)
-            finally:
-                os.dup2(before, 2)
-                os.close(before)
-            log.seek(0)
-            self.assertEqual(log.read(), b"")
-        self.assertEqual([record.value for record in driver.take("sessions")], [1, 2, 3])
+        with driver_warnings() as warnings:
+            for value in (0, 1, 2):
+                driver.send("in", "k", value, 1000 * value)
+        self.assertEqual(warnings, [])
         self.assertEqual([record.value for record in driver.take("kept")], [1, 2])
 
     def test_a_record_is_late_once_one_of_its_windows_has_closed(self):

@@ -121,6 +121,26 @@ TEST_F(RightTotals, AKillBetweenCommitsDoesNotSubtractATablesRowsTwice) {
   EXPECT_TRUE(reaches({{"tea", "0"}, {"milk", "1"}}));
 }
 
+TEST_F(RightTotals, AFilterThatIsAddedBeforeATablesAggregateIsReported) {
+  const auto count_rows = [](bool filters) {
+    builder flow;
+    auto bins = flow.table<text, text>("in", {.name = "bins"});
+    if (filters) bins = bins.filter([](const text& article) { return article != "tea"; });
+    write_counts(bins.group_by([](const text& article) { return std::pair(article, article); }).count({.name = "s"}));
+    return flow;
+  };
+  cluster_.create("in", 1);
+  for (const char* count : {"1", "2"}) {
+    cluster_.write("in", {{count, "tea"}});
+    start(count_rows(false));
+    ASSERT_TRUE(reaches({{"tea", count}}));
+    EXPECT_FALSE(a_.has_warned("have changed"));
+    ASSERT_EQ(cluster_.close(a_), "");
+  }
+  start(count_rows(true));
+  EXPECT_TRUE(warns("the steps before store s have changed"));
+}
+
 TEST_F(RightTotals, AfterAddedPartitionsTheAdviceToKeepTheStateGivesThem) {
   ASSERT_NO_FATAL_FAILURE(count_and_grow());
   start(count_after_repartition(4));
@@ -177,6 +197,7 @@ TEST_F(RightTotals, TwoPartitionersAreNoticedInATable) {
   EXPECT_FALSE(a_.has_warned("repartition()"));
   write(partitioner::consistent_random, 4);
   EXPECT_TRUE(warns("s may miss rows, because records of one key are in several partitions of in"));
+  EXPECT_TRUE(a_.has_warned("`moldau streams reset app --execute`"));
 }
 
 TEST_F(RightTotals, TwoPartitionersAreNoticedWithoutSeeingAKeyTwice) {

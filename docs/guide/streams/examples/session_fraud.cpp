@@ -5,6 +5,7 @@
 #include <moldau/client/consumer.hpp>
 #include <moldau/client/producer.hpp>
 #include <moldau/streams/application.hpp>
+#include <optional>
 
 using namespace std::chrono_literals;
 
@@ -18,8 +19,8 @@ ms::builder suspicious_cards() {
       .group_by_key()
       .windowed(ms::sessions(5min).grace(1min))
       .reduce([](std::int64_t sum, std::int64_t cents) { return sum + cents; }, {.name = "spent"})
-      .filter([](std::int64_t cents) { return cents > 100'000; })
       .to_stream()
+      .filter([](std::optional<std::int64_t> cents) { return cents > 100'000; })
       .map([](const ms::session<std::string>& of, std::int64_t cents) {
         return std::pair(of.key, std::to_string(cents / 100) + " within " +
                                      std::to_string((of.end_ms - of.start_ms) / 1'000) + " s");

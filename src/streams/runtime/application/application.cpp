@@ -252,9 +252,10 @@ rt::task<result<void>> application::impl::plan_and_fill_globals() {
       first.home->now() + std::chrono::milliseconds(std::min(clients_.admin.api_timeout_ms, interval_max_ms));
   const rt::time_point new_topics_end = first.home->now() + new_topic_timeout;
   const client::consumer_options restoring = clients_.calling_back_on(first.thread.get()).restore_consumer;
+  const client::partitioner partitioner = clients_.calling_back_on(first.thread.get()).producer.partitioner;
   result<application_plan> plan;
   for (bool has_warned = false;;) {
-    plan = co_await prepare_topics(admin, flow_, options_, restoring);
+    plan = co_await prepare_topics(admin, flow_, options_, restoring, partitioner);
     // A failover of the controller shouldn't keep an instance from starting.
     if (plan || !plan.error().retriable() || first.home->now() >= end) break;
     if (plan.error().code == errc::unknown_topic_or_partition) {

@@ -61,8 +61,8 @@ std::optional<known_keys::sighting> known_keys::add(const std::string& store, st
 }
 
 key_check::key_check(const topology_parts& parts, const task& of, const task::input& from, bool has_sibling_tasks,
-                     known_keys& known)
-    : parts_(parts), task_(of), from_(from), known_(known) {
+                     known_keys& known, std::string_view application_id)
+    : parts_(parts), task_(of), from_(from), known_(known), application_id_(application_id) {
   const node_spec& source = task::source_of(from);
   const value_encoding keys = encoding_of(parts, source.source.key);
   compares_forms_ =
@@ -82,7 +82,7 @@ void key_check::find_users(const node_spec& source) {
     next.insert(next.end(), node.children.begin(), node.children.end());
     // The copy of a table's topic gets the rows of two partitions in any order.
     if (parts_.row_table_topics.contains(node.sink.topic) && node.parents.front() == source.name)
-      users_.push_back({.name = "the table of " + from_.topic});
+      users_.push_back({.name = "the table of " + from_.topic, .is_copied_table = true});
     if (node.closes_windows && node.stores.empty() && !node.windows) users_.push_back({.name = node.name});
     for (const std::string& store : node.stores) {
       const auto contents = parts_.contents.find(store);
@@ -117,14 +117,26 @@ std::optional<split_key> key_check::check(const record_view& record) {
     if (before->read_hash != now.read_hash) return describe_split(user, before->stored_hash == now.stored_hash);
     if (moved || !compares_partitions_ || before->partition == now.partition) continue;
     // Released programs run on such topics, so this is no refusal.
-    moved = {.store = user.name,
-             .message = fmt::format("{} {}, because records of one key are in several partitions of {}. That happens "
-                                    "when partitions are added, or producers have different partitioners. To get right "
-                                    "results, {}",
-                                    user.name, user.is_aggregate ? "has partial results" : "may miss rows", from_.topic,
-                                    split_keys_remedy("APPLICATION_ID"))};
+    moved = {.store = user.name, .message = describe_moved_key(user)};
   }
   return moved;
+}
+
+std::string key_check::describe_moved_key(const key_user& user) const {
+  const std::string cause = fmt::format(
+      "records of one key are in several partitions of {}. That happens when partitions are added, or producers have "
+      "different partitioners",
+      from_.topic);
+  if (user.is_copied_table) {
+    return fmt::format(
+        "{}. The table still has one row for each key. Only if it reads a key's old and new records in "
+        "one backlog, as after a reset, can it keep the older row. To rule that out, read the topic "
+        "as a stream, and call repartition() and to_table()",
+        cause);
+  }
+  return fmt::format("{} {}, because {}. To get right results, {}", user.name,
+                     user.is_aggregate ? "has partial results" : "may miss rows", cause,
+                     split_keys_remedy(application_id_));
 }
 
 split_key key_check::describe_split(const key_user& user, bool is_misplaced) const {
@@ -136,9 +148,10 @@ split_key key_check::describe_split(const key_user& user, bool is_misplaced) con
   return {.store = user.name,
           .is_refused = user.is_aggregate,
           .is_misplaced = is_misplaced,
-          .message = fmt::format("{} {} for equal keys, because {} has them with other bytes {}{}", user.name,
-                                 user.is_aggregate ? "would get two rows" : "may miss rows", from_.topic, remedy,
-                                 user.is_aggregate ? ", and run `moldau streams reset APPLICATION_ID --execute`" : "")};
+          .message = fmt::format(
+              "{} {} for equal keys, because {} has them with other bytes {}{}", user.name,
+              user.is_aggregate ? "would get two rows" : "may miss rows", from_.topic, remedy,
+              user.is_aggregate ? fmt::format(", and run `moldau streams reset {} --execute`", application_id_) : "")};
 }
 
 std::uint32_t key_check::refusal_key(const std::string& store) const {

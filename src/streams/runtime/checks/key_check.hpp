@@ -56,7 +56,7 @@ class key_check {
  public:
   /// The references must outlive this object.
   key_check(const topology_parts& parts, const task& of, const task::input& from, bool has_sibling_tasks,
-            known_keys& known);
+            known_keys& known, std::string_view application_id = "APPLICATION_ID");
 
   /// Before the record is processed.
   [[nodiscard]] std::optional<split_key> find_split(const record_view& record) {
@@ -71,6 +71,8 @@ class key_check {
   struct key_user {
     std::string name;
     bool is_aggregate = false;
+    /// A table that is read through a repartition topic, which gives each key one row.
+    bool is_copied_table = false;
     /// Records that are further apart have no window in common.
     std::int64_t reach_ms = INT64_MAX;
   };
@@ -78,12 +80,14 @@ class key_check {
   void find_users(const node_spec& source);
   [[nodiscard]] std::optional<split_key> check(const record_view& record);
   [[nodiscard]] std::uint32_t refusal_key(const std::string& store) const;
+  [[nodiscard]] std::string describe_moved_key(const key_user& user) const;
   [[nodiscard]] split_key describe_split(const key_user& user, bool is_misplaced) const;
 
   const topology_parts& parts_;
   const task& task_;
   const task::input& from_;
   known_keys& known_;
+  std::string_view application_id_;
   /// Equal keys may have different bytes.
   bool compares_forms_ = false;
   /// Other programs have chosen the partitions.

@@ -78,27 +78,67 @@ std::optional<std::string> find_former_name(const topology_parts& parts, const s
 
 /// A step's times are committed with its task's input, so they would be lost if a repartition topic came in between.
 result<void> check_new_input_copies(const application_plan& plan, const std::set<std::string>& unwritten_topics,
+                                    const std::map<topic_partition, client::committed_offset>& commits,
                                     const store_formats& committed) {
   const topology_parts& parts = plan.parts();
+  // Steps that already follow a repartition topic keep their times in its commits.
+  store_formats staying;
+  for (const auto& [partition, commit] : commits) {
+    const auto input = plan.inputs.find(partition.topic);
+    if (input == plan.inputs.end() || unwritten_topics.contains(partition.topic)) continue;
+    if (parts.is_internal(input->second.topic)) staying.merge(read_offset_metadata(commit.metadata).formats);
+  }
   const auto has_times = [&](const std::string& name) {
     const node_spec& node = parts.at(name);
     return std::ranges::any_of(node.stores, [&](const std::string& each) {
       const store_spec& store = parts.stores.at(each);
       const bool is_timed = store.kind != store_kind::key_value || store.history_ms || !node.suppression_store.empty();
       return is_timed && !holds_replaced_rows(store) && !holds_waiting_records(store) &&
-             mentions_store(committed, store);
+             mentions_store(committed, store) && !mentions_store(staying, store);
     });
   };
   for (const auto& [topic, copy] : parts.input_copies) {
     const std::string name = plan.topic_in_cluster(copy);
     if (!unwritten_topics.contains(name)) continue;
     if (std::ranges::none_of(plan.groups[plan.inputs.at(name).subtopology].nodes, has_times)) continue;
-    return fail(errc::invalid_argument,
-                fmt::format("a join now reads {} through a repartition topic, which would reopen the closed windows of "
-                            "its steps. To go on as before, give the builder {}. Otherwise stop all instances and run "
-                            "`moldau streams reset {} --execute`",
-                            topic, spell_disabled(parts, "repartition_joins"), plan.application_id));
+    return fail(
+        errc::invalid_argument,
+        fmt::format(
+            "a join now reads {} through a repartition topic, which would reopen the closed windows of "
+            "its steps. To go on as before, give the builder {}. If the joined topics differ in their partitions or "
+            "partitioners, also read both as streams, and call repartition() on the join's branch of "
+            "each, followed by to_table() for a table. Otherwise stop all instances and run "
+            "`moldau streams reset {} --execute`",
+            topic, spell_disabled(parts, "repartition_joins"), plan.application_id));
   }
+  return {};
+}
+
+/// A table's aggregate subtracts each old row by the present steps, so their change leaves wrong totals for good.
+result<void> check_changed_steps(const application_plan& plan, const application_options& options,
+                                 const store_spec& store, const std::vector<store_formats>& commits) {
+  const topology_parts& parts = plan.parts();
+  const auto differs = [&](const store_formats& each) { return has_changed_steps(parts, store, each); };
+  if (std::ranges::none_of(commits, differs)) return {};
+  const bool is_of_table = std::ranges::any_of(parts.nodes, [&](const auto& each) {
+    return each.second.counts_group_members && each.second.stores.front() == store.name;
+  });
+  std::string problem = fmt::format(
+      "the steps before store {} have changed, so {}: undo the change, or stop all instances and run `moldau streams "
+      "reset {} --execute`",
+      store.name,
+      is_of_table ? "it may subtract other values for the table's rows than it has added, and keep wrong totals"
+                  : "it may mix the keys of two groupings",
+      plan.application_id);
+  if (parts.interpreter) {
+    const store_contents& contents = parts.contents.at(store.name);
+    problem += fmt::format(R"(. If the change gives the same results for all earlier records, pass the store as )"
+                           R"(ms.Store("{}", accept_steps="{}"))",
+                           store.name, contents.steps);
+    // Programs without an edition must keep starting.
+    if (contents.depends_on_steps && parts.is_exactly_once_by_default) return fail(errc::invalid_argument, problem);
+  }
+  options.client.log(client::log_severity::warn, problem);
   return {};
 }
 
@@ -109,15 +149,19 @@ result<void> check_new_stores(const application_plan& plan, const application_op
                               const std::set<std::string>& existing_topics) {
   std::set<std::string> read_topics;
   store_formats formats;
+  std::vector<store_formats> each_commit;
   for (const auto& [partition, commit] : commits) {
     // Offsets without metadata were chosen by a reset.
     if (commit.offset.value() > 0 && !commit.metadata.empty()) read_topics.insert(partition.topic);
-    formats.merge(read_offset_metadata(commit.metadata).formats);
+    const store_formats& committed = each_commit.emplace_back(read_offset_metadata(commit.metadata).formats);
+    formats.insert(committed.begin(), committed.end());
   }
+  for (const auto& [name, store] : plan.parts().stores)
+    MOLDAU_TRY(check_changed_steps(plan, options, store, each_commit));
   std::set<std::string> last_read_topics = read_topics;
   std::set<std::string> written_topics = existing_topics;
   const std::set<std::string> unwritten_topics = find_unwritten_topics(plan, commits);
-  MOLDAU_TRY(check_new_input_copies(plan, unwritten_topics, formats));
+  MOLDAU_TRY(check_new_input_copies(plan, unwritten_topics, commits, formats));
   for (const std::string& topic : unwritten_topics) {
     last_read_topics.erase(topic);
     written_topics.erase(topic);

@@ -62,6 +62,8 @@ std::uint32_t store_placement_key(const std::string& store) {
 /// Commits record these numbers.
 constexpr std::uint32_t placed_as_input = 0;
 constexpr std::uint32_t placed_by_application = 8;
+/// Added if the partitioner is one of `application_plan::kept_partitioners`.
+constexpr std::uint32_t placed_as_before = 16;
 
 bool follows_repartition_topic(const topology_parts& parts, const node_spec& node) {
   std::set<const node_spec*> seen;
@@ -78,26 +80,68 @@ bool follows_repartition_topic(const topology_parts& parts, const node_spec& nod
   return false;
 }
 
+struct store_placement {
+  std::size_t subtopology = 0;
+  bool is_repartitioned = false;
+};
+
 /// By the first node that uses the store. None if it has a single partition.
-std::optional<std::uint32_t> placement_of_store(const thread_services& with, const std::string& store) {
-  const application_plan& plan = with.plan;
+std::optional<store_placement> find_store_placement(const application_plan& plan, const std::string& store) {
   for (std::size_t group = 0; group < plan.groups.size(); ++group) {
     for (const std::string& name : plan.groups[group].nodes) {
       const node_spec& node = plan.parts().at(name);
       if (plan.task_counts[group] < 2 || std::ranges::count(node.stores, store) == 0) continue;
-      if (!follows_repartition_topic(plan.parts(), node)) return placed_as_input;
-      std::uint32_t number = placed_by_application;
-      for (const std::uint32_t hash :
-           {key_placement::not_murmur2, key_placement::not_crc32, key_placement::not_fnv1a}) {
-        if (key_placement{hash}.rules_out(with.clients.producer.partitioner)) number |= hash;
-      }
-      return number;
+      return store_placement{group, follows_repartition_topic(plan.parts(), node)};
     }
   }
   return std::nullopt;
 }
 
+std::optional<std::uint32_t> placement_of_store(const thread_services& with, const std::string& store) {
+  const std::optional<store_placement> found = find_store_placement(with.plan, store);
+  if (!found) return std::nullopt;
+  if (!found->is_repartitioned) return placed_as_input;
+  std::uint32_t number = placed_by_application;
+  if (with.plan.kept_partitioners.contains(found->subtopology)) number |= placed_as_before;
+  const client::partitioner how = with.plan.partitioner_of(found->subtopology, with.clients.producer.partitioner);
+  for (const std::uint32_t hash : {key_placement::not_murmur2, key_placement::not_crc32, key_placement::not_fnv1a}) {
+    if (key_placement{hash}.rules_out(how)) number |= hash;
+  }
+  return number;
+}
+
+/// The placement of a store's rows, if a commit of `topic` says that the input's producers have chosen it.
+std::optional<key_placement> find_input_placement(const std::string& store, const std::string& topic,
+                                                  const store_formats& committed) {
+  const auto before = committed.find(store_placement_key(store));
+  if (before == committed.end() || before->second != placed_as_input) return std::nullopt;
+  const auto samples = committed.find(misplaced_keys_key(topic));
+  return key_placement{samples == committed.end() ? 0 : samples->second};
+}
+
 }  // namespace
+
+void keep_partitioners(application_plan& plan, client::partitioner usual,
+                       const std::map<topic_partition, client::committed_offset>& commits) {
+  std::map<std::size_t, key_placement> sampled;
+  for (const auto& [name, store] : plan.parts().stores) {
+    const std::optional<store_placement> now = find_store_placement(plan, name);
+    if (!now || !now->is_repartitioned) continue;
+    for (const auto& [partition, commit] : commits) {
+      const store_formats committed = read_offset_metadata(commit.metadata).formats;
+      if (const auto input = find_input_placement(name, partition.topic, committed))
+        sampled[now->subtopology].bits |= input->bits;
+      const auto before = committed.find(store_placement_key(name));
+      if (before == committed.end() || (before->second & placed_as_before) == 0) continue;
+      // The number has the bit of the hash that is used, and a placement has those of the others.
+      plan.kept_partitioners[now->subtopology] = key_placement{~before->second}.fitting_partitioner().value_or(usual);
+    }
+  }
+  for (const auto& [group, placement] : sampled) {
+    const std::optional<client::partitioner> fitting = placement.fitting_partitioner();
+    if (fitting && placement.rules_out(usual)) plan.kept_partitioners.try_emplace(group, *fitting);
+  }
+}
 
 void add_store_placements(const thread_services& with, task_id task, store_formats& to_commit) {
   for (const store_spec* store : with.plan.stores_of(task)) {
@@ -119,23 +163,28 @@ void add_store_placements(const thread_services& with, task_id task, store_forma
 
 result<void> check_store_placements(const thread_services& with, const std::string& topic,
                                     const store_formats& committed) {
-  const auto samples = committed.find(misplaced_keys_key(topic));
-  const bool is_placed_alike =
-      samples == committed.end() || !key_placement{samples->second}.rules_out(with.clients.producer.partitioner);
-  for (const auto& [name, store] : with.plan.parts().stores) {
+  const application_plan& plan = with.plan;
+  for (const auto& [name, store] : plan.parts().stores) {
     const auto before = committed.find(store_placement_key(name));
-    if (before == committed.end() || (before->second == placed_as_input && is_placed_alike)) continue;
-    if (placement_of_store(with, name).value_or(before->second) == before->second) continue;
-    return fail(
-        errc::invalid_argument,
-        fmt::format("the keys of store {} could reach other partitions than their rows are in, because of another "
-                    "partitioner or repartition topic: undo the change{}, or stop all instances and run "
-                    "`moldau streams reset {} --execute`",
-                    name,
-                    with.plan.parts().input_copies.contains(topic)
-                        ? ", give the builder " + spell_disabled(with.plan.parts(), "repartition_joins")
-                        : "",
-                    with.plan.application_id));
+    if (before == committed.end() || placement_of_store(with, name).value_or(before->second) == before->second)
+      continue;
+    const std::optional<key_placement> input = find_input_placement(name, topic, committed);
+    const std::size_t group = find_store_placement(plan, name).value_or(store_placement()).subtopology;
+    if (input && !input->rules_out(plan.partitioner_of(group, with.clients.producer.partitioner))) continue;
+    const std::string reset =
+        fmt::format("stop all instances and run `moldau streams reset {} --execute`", plan.application_id);
+    std::string advice = "another partitioner or repartition topic: undo the change, or " + reset;
+    if (input && !input->fitting_partitioner()) {
+      advice = fmt::format("keys of {} that have moved, or whose partitioner is unknown: keep the new version, {}",
+                           topic, reset);
+    }
+    if (plan.parts().input_copies.contains(topic)) {
+      advice += fmt::format(". A program that has only taken the edition goes on with {} in its builder",
+                            spell_disabled(plan.parts(), "repartition_joins"));
+    }
+    return fail(errc::invalid_argument,
+                fmt::format("the keys of store {} could reach other partitions than their rows are in, because of {}",
+                            name, advice));
   }
   return {};
 }
@@ -149,6 +198,7 @@ partition_check::partition_check(thread_services& with, task& of, const task::in
   // The plan doesn't know partitions that were added after the start.
   if (task_.partition < input->partitions) partitions_ = input->partitions;
   meets_repartitioned_ = reads_repartition_topic(plan.parts(), plan.groups[input->subtopology]);
+  repartitioned_by_ = plan.partitioner_of(input->subtopology, with.clients.producer.partitioner);
   joined_ = inputs_joined_with(plan.parts(), input->topic);
   joins_repartitioned_ =
       std::erase_if(joined_, [&](const std::string& each) { return plan.parts().is_internal(each); }) > 0 ||
@@ -189,7 +239,7 @@ void partition_check::report(key_placement placement) {
         from_.topic));
   }
   if (placement.rules_out(client::partitioner::java)) with_.held->note_misplaced_keys(task_.subtopology, from_.topic);
-  if (meets_repartitioned_ && placement.rules_out(with_.clients.producer.partitioner)) {
+  if (meets_repartitioned_ && placement.rules_out(repartitioned_by_)) {
     const std::string problem = fmt::format(
         "joins of {} with re-keyed records miss rows, because it was written with another partitioner than the "
         "application's. Read the topic as a stream and call repartition(), or set the property partitioner: "

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <set>
 #include <string>
@@ -13,6 +14,10 @@ namespace moldau::streams {
 
 /// Adds to a commit how the keys of a task's stores are placed: as in the input, or by the application's partitioner.
 void add_store_placements(const thread_services& with, task_id task, store_formats& to_commit);
+
+/// Fills `kept_partitioners`, so that keys still reach their rows once a repartition topic has come before a store.
+void keep_partitioners(application_plan& plan, client::partitioner usual,
+                       const std::map<topic_partition, client::committed_offset>& commits);
 
 /// `committed` is of a partition of `topic`. Errors: `errc::invalid_argument` if a store's keys would now reach other
 /// partitions than their rows are in.
@@ -57,6 +62,7 @@ class partition_check {
   std::int32_t partitions_ = 0;
   /// The task also reads a topic that the application's own producer has partitioned.
   bool meets_repartitioned_ = false;
+  client::partitioner repartitioned_by_ = client::partitioner::java;
   /// It is joined with such a topic.
   bool joins_repartitioned_ = false;
   /// The other input topics that this one is joined with.

@@ -103,6 +103,41 @@ std::uint32_t field_key(const store_spec& store) {
   return operator_key(store.name + " field");
 }
 
+std::uint32_t steps_key(const store_spec& store) {
+  return operator_key(store.name + " steps");
+}
+
+/// Appends the kinds of the steps that compute a table's rows, back to the nearest topics and aggregates.
+void describe_row_steps(const topology_parts& parts, const node_spec& node, std::set<const node_spec*>& seen,
+                        std::string& out) {
+  if (!seen.insert(&node).second || node.results || node.windows || node.counts_group_members || node.depends_on_order)
+    return;
+  if (node.changes_rows) out += node.filters_rows ? " filter" : " map";
+  if (node.joins_tables) out += " join";
+  for (const std::string& parent : node.parents) describe_row_steps(parts, parts.at(parent), seen, out);
+  const auto topic =
+      node.source.topics.empty() ? parts.internal_topics.end() : parts.internal_topics.find(node.source.topics.front());
+  if (topic == parts.internal_topics.end() || topic->second.partitioned_like.empty()) return;
+  out += " foreign key";
+  describe_row_steps(parts, parts.at(topic->second.partitioned_like), seen, out);
+}
+
+/// Empty if it isn't known. Without an interpreter, only a table's aggregate has one, which leaves out the functions.
+std::string fingerprint_steps(const topology_parts& parts, const store_spec& store) {
+  if (parts.interpreter) return parts.contents.contains(store.name) ? parts.contents.at(store.name).steps : "";
+  for (const auto& [name, node] : parts.nodes) {
+    if (!node.counts_group_members || node.stores.front() != store.name) continue;
+    const std::vector<std::string>& regrouped = parts.at(node.parents.front()).source.topics;
+    std::string out = "table";
+    std::set<const node_spec*> seen;
+    for (const auto& [other, sink] : parts.nodes) {
+      if (std::ranges::count(regrouped, sink.sink.topic) > 0) describe_row_steps(parts, sink, seen, out);
+    }
+    return out;
+  }
+  return {};
+}
+
 /// Each such entry holds the hashes of two members.
 std::uint32_t members_key(const store_spec& store, std::size_t entry) {
   return operator_key(fmt::format("{} members {}", store.name, entry));
@@ -245,6 +280,8 @@ store_formats formats_of(const topology_parts& parts, const std::vector<const st
   for (const store_spec* store : stores) {
     if (!has_format(*store)) continue;
     out[format_key(*store)] = format_number(*store);
+    if (const std::string steps = fingerprint_steps(parts, *store); !steps.empty())
+      out[steps_key(*store)] = operator_key(steps);
     if (!store->logged) out[unlogged_key(*store)] = 0;
     if (const auto contents = parts.contents.find(store->name); contents != parts.contents.end()) {
       out[contents_key(*store)] = contents_number(parts, contents->second);
@@ -264,6 +301,14 @@ bool has_canonical_keys(const store_formats& committed) {
 
 bool mentions_store(const store_formats& committed, const store_spec& store) {
   return committed.contains(format_key(store));
+}
+
+bool has_changed_steps(const topology_parts& parts, const store_spec& store, const store_formats& committed) {
+  const auto before = committed.find(steps_key(store));
+  if (before == committed.end()) return false;
+  if (parts.contents.contains(store.name) && parts.contents.at(store.name).accepts_changed_steps) return false;
+  const std::string steps = fingerprint_steps(parts, store);
+  return !steps.empty() && operator_key(steps) != before->second;
 }
 
 bool is_older_commit_of(const topology_parts& parts, const store_spec& store, const store_formats& committed) {

@@ -25,6 +25,10 @@ namespace moldau::streams {
 
 [[nodiscard]] bool mentions_store(const store_formats& committed, const store_spec& store);
 
+/// Whether a commit was made with other steps before the store's aggregate, and the program hasn't accepted that.
+[[nodiscard]] bool has_changed_steps(const topology_parts& parts, const store_spec& store,
+                                     const store_formats& committed);
+
 /// Whether the commit is of release 0.5 or earlier, and names the store.
 [[nodiscard]] bool is_older_commit_of(const topology_parts& parts, const store_spec& store,
                                       const store_formats& committed);

@@ -132,8 +132,9 @@ void live_task::add_input(const topic_partition& partition, const client::commit
   if (order_) order_->add_input(queues_.at(partition), times.operators);
   const auto unlimited_time = times.operators.extract(partition_time_key());
   queues_.at(partition).placement.emplace(with_, *core_, *core_->find_input(topic), times.formats, formats_);
-  const key_check& keys = queues_.at(partition).keys.emplace(with_.plan.parts(), *core_, *core_->find_input(topic),
-                                                             has_sibling_tasks(), with_.held->keys());
+  const key_check& keys =
+      queues_.at(partition).keys.emplace(with_.plan.parts(), *core_, *core_->find_input(topic), has_sibling_tasks(),
+                                         with_.held->keys(), with_.plan.application_id);
   if (const auto split = keys.find_refusal(times.formats)) core_->fail({errc::invalid_record, split->message});
   core_->set_partition_time(topic, unlimited_time ? unlimited_time.mapped().time_ms : times.partition_time_ms);
   if (has_waiting_records(times.formats)) static_cast<void>(note_waiting_records(with_.plan.parts(), true, formats_));
@@ -643,9 +644,19 @@ bool live_task::may_skip(failed_step at) const {
   return policy_of(with_.options, at).fixed() != on_error::fail;
 }
 
+std::optional<partition_id> live_task::kept_partition(std::string_view topic, bytes_view key) const {
+  const application_plan& plan = with_.plan;
+  const auto input = plan.kept_partitioners.empty() ? plan.inputs.end() : plan.inputs.find(topic);
+  if (input == plan.inputs.end() || !plan.parts().is_internal(input->second.topic)) return std::nullopt;
+  const auto kept = plan.kept_partitioners.find(input->second.subtopology);
+  if (kept == plan.kept_partitioners.end()) return std::nullopt;
+  return client::partition_of_key(kept->second, key, input->second.partitions);
+}
+
 void live_task::count_dropped(std::string_view node, std::string_view why) {
   ++with_.counts.records.dropped;
-  if (node == late_node_ || std::exchange(has_dropped_, true)) return;
+  if (node == late_node_ || dropping_nodes_.contains(node)) return;
+  dropping_nodes_.emplace(node);
   with_.warn("{} dropped a record: {}; further ones of task {} are only counted",
              name_in_reports(with_.plan.parts(), node), why, to_string(id()));
 }

@@ -5,6 +5,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -148,6 +149,7 @@ class live_task final : task_surroundings {
   }
   [[nodiscard]] std::string dead_letter_topic() const override { return with_.options.dead_letter_topic; }
   void count_dropped(std::string_view node, std::string_view why) override;
+  [[nodiscard]] std::optional<partition_id> kept_partition(std::string_view topic, bytes_view key) const override;
   void count_dropped_late(std::string_view node, std::string_view why) override;
   void count_late(std::string_view node, late_kind kind, std::int64_t lateness_ms) override;
   [[nodiscard]] join_counts* counts_of_join(const std::string& node) override { return &with_.counts.joins[node]; }
@@ -205,7 +207,8 @@ class live_task final : task_surroundings {
   std::uint64_t processed_ = 0;
   bool has_earlier_run_ = false;
   bool was_reset_ = false;
-  bool has_dropped_ = false;
+  /// The nodes that have warned of a dropped record.
+  std::set<std::string, std::less<>> dropping_nodes_;
   /// The step that has dropped the current record as late. It may count once for each of its windows.
   std::string_view late_node_;
   /// Last, for its nodes use the rest.

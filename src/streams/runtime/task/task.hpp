@@ -80,6 +80,11 @@ class task_surroundings {
   /// Where `on_error::dead_letter` sends records.
   [[nodiscard]] virtual std::string dead_letter_topic() const = 0;
   virtual void count_dropped(std::string_view node, std::string_view why) = 0;
+  /// The key's partition in a repartition topic that has a partitioner of its own. None for other topics.
+  [[nodiscard]] virtual std::optional<partition_id> kept_partition(std::string_view /*topic*/,
+                                                                   bytes_view /*key*/) const {
+    return std::nullopt;
+  }
   /// As `count_dropped`, for `operator_context::drop_late`.
   virtual void count_dropped_late(std::string_view node, std::string_view why) { count_dropped(node, why); }
   /// For a record that has been processed all the same.

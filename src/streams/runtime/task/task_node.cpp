@@ -368,7 +368,9 @@ result<void> task::sink_node::send(const untyped_record& in) {
   }
   if (spec_.partitioned_by && out.key) {
     MOLDAU_TRY(write(spec_.partitioned_by, in.key, partition_key_));
-    if (partition_key_ != key_) return task_.around_.output().send_routed(out, spec_.name, partition_key_);
+    out.partition = task_.around_.kept_partition(topic_, partition_key_);
+    if (!out.partition && partition_key_ != key_)
+      return task_.around_.output().send_routed(out, spec_.name, partition_key_);
   }
   if (spec.partition_of) {
     MOLDAU_TRY_ASSIGN(const std::int32_t partitions, task_.around_.output().partitions_of(topic_));
@@ -378,6 +380,7 @@ result<void> task::sink_node::send(const untyped_record& in) {
                                                               out.partition->value(), partitions));
     }
   }
+  if (!out.partition && out.key) out.partition = task_.around_.kept_partition(topic_, *out.key);
   if (spec.form == value_form::change) return task_.around_.output().send_regrouped(out, spec_.name);
   return task_.around_.output().send_result(out, spec_.name);
 }

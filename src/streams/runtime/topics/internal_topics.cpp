@@ -14,6 +14,7 @@
 #include "streams/runtime/checks/key_check.hpp"
 #include "streams/runtime/checks/lost_table_rows.hpp"
 #include "streams/runtime/checks/new_stores.hpp"
+#include "streams/runtime/checks/partition_check.hpp"
 #include "streams/runtime/checks/store_formats.hpp"
 #include "streams/runtime/checks/stored_keys.hpp"
 #include "streams/runtime/topics/abandoned_topics.hpp"
@@ -192,8 +193,11 @@ rt::task<result<void>> check_partitions(client::admin& admin, const application_
             "changed and keys have moved. To keep the rows of its named stores, read each such topic as a stream, and "
             "call repartition() with {1} partitions before its other steps; for a table, follow that with to_table(). "
             "A reset alone gives partial results unless all stores follow a change of the key. To start over with {2} "
-            "partitions, {3}",
-            topic.name, now->second, topic.partitions, split_keys_remedy(plan.application_id)));
+            "partitions, {3}{4}",
+            topic.name, now->second, topic.partitions, split_keys_remedy(plan.application_id),
+            plan.parts().input_copies.empty() ? ""
+                                              : ". If no topic has changed, the cause is a new join of two stores with "
+                                                "different numbers of partitions, and that reset is enough"));
   }
   co_return result<void>();
 }
@@ -275,7 +279,7 @@ rt::task<void> warn_of_lost_offsets(client::admin& admin, const application_plan
 
 /// Each task checks its own commit too. But by then a task without any commit may have written rows in the new format.
 rt::task<result<void>> check_committed_formats(client::admin& admin, application_plan& plan,
-                                               const application_options& options) {
+                                               const application_options& options, client::partitioner usual) {
   constexpr std::chrono::seconds timeout{10};
   std::vector<const store_spec*> stores;
   for (const auto& [name, store] : plan.parts().stores) stores.push_back(&store);
@@ -284,6 +288,7 @@ rt::task<result<void>> check_committed_formats(client::admin& admin, application
   // An instance may start while the group has no coordinator.
   if (!commits) co_return result<void>();
   warn_of_older_regroups(plan, options, *commits);
+  keep_partitioners(plan, usual, *commits);
   result<void> batches;
   for (const auto& [partition, commit] : *commits) {
     const store_formats formats = read_offset_metadata(commit.metadata).formats;
@@ -347,14 +352,15 @@ result<void> check_dead_letters_are_not_matched(const topology_parts& parts, con
 
 rt::task<result<application_plan>> prepare_topics(client::admin& admin, std::shared_ptr<const topology> of,
                                                   const application_options& options,
-                                                  const client::consumer_options& reading) {
+                                                  const client::consumer_options& reading,
+                                                  client::partitioner partitioner) {
   MOLDAU_CO_TRY(check_dead_letters_are_not_matched(of->parts(), options));
   MOLDAU_CO_TRY_ASSIGN(const partition_numbers sources, co_await source_partitions(admin, of->parts()));
   MOLDAU_CO_TRY_ASSIGN(const application_plan first, plan_application(of, options.application_id, sources));
   MOLDAU_CO_TRY_ASSIGN(const partition_numbers existing, co_await partitions_now(admin, internal_names(first)));
   MOLDAU_CO_TRY_ASSIGN(application_plan plan,
                        plan_application(std::move(of), options.application_id, sources, existing));
-  MOLDAU_CO_TRY(co_await check_committed_formats(admin, plan, options));
+  MOLDAU_CO_TRY(co_await check_committed_formats(admin, plan, options, partitioner));
   MOLDAU_CO_TRY(co_await choose_key_form(admin, plan, options, reading));
   result<void> created = co_await create_missing(admin, plan, options, true);
   if (!created && created.error().code == errc::invalid_config) {
