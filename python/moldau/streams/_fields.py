@@ -149,7 +149,8 @@ class Field(NativeStep):
                     return default
             return value
 
-        super().__init__(Operation.FIELD, path, read, description=("field", path, () if default is _REQUIRED else (default,)))
+        defaults = () if default is _REQUIRED else (default,)
+        super().__init__(Operation.FIELD, path, read, description=("field", path, defaults))
 
     def _compare(self, operation: Operation, compare: Callable[[Any, Any], Any], constant: object) -> Condition:
         other = _checked_constant(constant)

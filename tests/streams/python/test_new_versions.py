@@ -1,6 +1,7 @@
 """New versions of a program of edition 2027: changed steps, added joins and added partitions."""
 
 import json
+import operator
 import re
 import zlib
 from datetime import timedelta
@@ -132,7 +133,7 @@ class NewVersions(ClusterCase):
         self.run_until(lambda flow: flow.table(rows, "t").group_by(lambda key, n: (key, n)).sum(store="s"),
                        dict.fromkeys(KEYS, 5))
         self.send(source, 2, 3)
-        with self.application(lambda flow: flow.stream(source).join(flow.table(rows, "t"), lambda a, b: a * b).to_table("u")):
+        with self.application(lambda flow: flow.stream(source).join(flow.table(rows, "t"), operator.mul).to_table("u")):
             wait_until("the records are joined", lambda: self.results() == dict.fromkeys(KEYS, 10))
 
     def test_state_is_kept_after_partitions_were_added(self):
