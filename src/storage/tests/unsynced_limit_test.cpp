@@ -106,6 +106,9 @@ TEST_F(UnsyncedLimit, ReleasesItsWritersWhenTheDirectoryFails) {
   manager->fail_directory(0, {errc::io_error, "broken"});
   EXPECT_TRUE(simulator.run_until([&] { return flooding_ == 0; }, 10ms));
   EXPECT_EQ(manager->load_of(0).waiting_writers, 0);
+  // The manager's work on the failed directory is queued behind the slow sync, and must end before the rig does.
+  set_bandwidth(0);
+  simulator.run_for(1s);
 }
 
 TEST_F(UnsyncedLimit, ForgetsAWriterThatGivesUp) {
