@@ -206,3 +206,9 @@ def remember_steps(rows: _native.Rows, store: Store | str, steps: object, depend
     """Has commits record the steps before an aggregate."""
     text = fingerprint(steps)
     _native.name_steps(rows, text, depends_on_steps, as_store(store).accept_steps in (text, "any"))
+
+
+def remember_table_steps(rows: _native.Rows, store: Store | str, steps: object) -> None:
+    """The same for a stored table. A foreign-key join without a named store still stores its subscriptions."""
+    text = fingerprint(steps)
+    _native.name_table_steps(rows, as_store(store).name, text, as_store(store).accept_steps in (text, "any"))

@@ -57,6 +57,8 @@ class Graph:
         self.stores: dict[str, Formats] = {}
         self.versioned_stores: set[str] = set()
         self.batch_steps = 0
+        # Of the streams that come from a table: the steps so far, for the fingerprint of a `to_table`.
+        self.row_steps: dict[_native.Position, tuple[object, ...]] = {}
         self._key_serdes: dict[Serde, KeySerde] = {}
 
     def keys(self, serde: Serde) -> Serde:

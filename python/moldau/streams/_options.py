@@ -46,7 +46,7 @@ class Store:
     topic_settings: Mapping[str, str] = dataclasses.field(default_factory=dict)
     """Of the changelog topic, by Kafka's names."""
     accept_steps: str = ""
-    """Says that a change of the steps before an aggregate is harmless: the fingerprint from the application's message,
+    """Says that a change of the steps before the store is harmless: the fingerprint from the application's message,
     which accepts only this version of the steps, or "any"."""
 
     @property

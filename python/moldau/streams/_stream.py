@@ -10,6 +10,7 @@ from typing import Any, Generic, overload
 
 from .. import _native
 from ._batches import Batcher, BatchRule, compute_batch, compute_concurrently
+from ._fingerprints import remember_table_steps
 from ._graph import INNER, LEFT, OUTER, Formats, Function, Graph, count_parameters
 from ._grouped import GroupedStream
 from ._options import JoinWindows, Store, as_store, to_ms
@@ -45,6 +46,7 @@ class Stream(Generic[K, V]):
         self._key_choice = None if changes_key else key_choice
         # The values are results of the program's functions, and no copies of a topic's bytes.
         self._is_computed = is_computed
+        self._row_steps = graph.row_steps.get(at)
         self._graph = graph
         self._at = _native.with_codecs(at, graph.keys(formats.key)._codec, formats.value._codec, changes_key)
         self._formats = formats
@@ -241,7 +243,10 @@ class Stream(Generic[K, V]):
         """A table of each key's last value."""
         values = (self._graph.lossless if self._is_computed else self._graph.state_serde)(self._formats.value)
         rows = self._next(self._at, Formats(self._formats.key, values))
-        return Table(self._graph, _native.to_table(rows._at, self._graph.store(store, rows._formats)), rows._formats)
+        table = _native.to_table(rows._at, self._graph.store(store, rows._formats))
+        if self._row_steps is not None and as_store(store).name:
+            remember_table_steps(table, store, self._row_steps)
+        return Table(self._graph, table, rows._formats)
 
     def process(self, processor: Callable[[], Processor], *, stores: Sequence[str] = (), key: SerdeLike = None,
                 value: SerdeLike = None, name: str = "") -> Stream:
@@ -325,7 +330,10 @@ class Stream(Generic[K, V]):
         return Stream(self._graph, at, formats, self._nulls, changes_key, True, self._key_choice)
 
     def _step(self, kind: str, function: Function, name: str) -> _native.Position:
-        return _native.stream_step(self._at, kind, self._graph.function(function, nulls=self._nulls), name)
+        at = _native.stream_step(self._at, kind, self._graph.function(function, nulls=self._nulls), name)
+        if self._row_steps is not None:
+            self._graph.row_steps[at] = self._row_steps if kind == "PEEK" else (*self._row_steps, kind, function)
+        return at
 
     def _new_formats(self, key: SerdeLike, value: SerdeLike) -> Formats:
         return Formats(as_serde(key, self._graph.default_key(self._formats.key)),

@@ -6,8 +6,9 @@ from collections.abc import Callable
 from typing import TYPE_CHECKING, Any, Generic, overload
 
 from .. import _native
+from ._fingerprints import remember_table_steps
 from ._graph import INNER, LEFT, OUTER, Formats, Function, Graph
-from ._options import Store, Suppression
+from ._options import Store, Suppression, as_store
 from ._serdes import SerdeLike, WindowedKeys, as_serde, result_serde
 from ._types import K2, K, R, V, W
 
@@ -38,7 +39,7 @@ class Table(Generic[K, V]):
     def filter(self, keep: Function, store: Store | str = "") -> Table:
         """Keeps the rows for which `keep` returns a true value."""
         rows = _native.filter_rows(self._rows, self._graph.function(keep), self._graph.store(store, self._formats))
-        return Table(self._graph, rows, self._formats, (*self._steps, "filter", keep))
+        return self._derived(rows, self._formats, store, "filter", keep)
 
     @overload
     def map_values(self, change: Callable[[V], R | None], store: Store | str = "", *,
@@ -52,12 +53,14 @@ class Table(Generic[K, V]):
         formats = self._result_formats(change, value)
         rows = _native.map_rows(self._rows, self._graph.function(change), formats.value._codec,
                                 self._graph.store(store, formats))
-        return Table(self._graph, rows, formats, (*self._steps, "map", change))
+        return self._derived(rows, formats, store, "map", change)
 
     def to_stream(self, *, nulls: bool = False, name: str = "") -> Stream[K, V]:
         """Every change of a row as a record. With `nulls`, the stream's functions are called for deletions too."""
         from ._stream import Stream
-        return Stream(self._graph, _native.to_stream(self._rows, name), self._formats, nulls)
+        at = _native.to_stream(self._rows, name)
+        self._graph.row_steps[at] = self._steps
+        return Stream(self._graph, at, self._formats, nulls)
 
     @overload
     def group_by(self, choose: Callable[[V], tuple[K2, R] | list[Any]], *, key: SerdeLike = None, value: SerdeLike = None,
@@ -133,7 +136,16 @@ class Table(Generic[K, V]):
         rows = _native.join_tables(self._rows, other._rows, None if on is None else self._graph.function(on),
                                    self._graph.function(make, 2), kind, formats.value._codec,
                                    self._graph.store(store, formats))
-        return Table(self._graph, rows, formats, (*self._steps, "join", kind, other._steps, on, make))
+        joined = self._derived(rows, formats, store, "join", kind, other._steps, on, make)
+        if on is not None and not as_store(store).name:
+            remember_table_steps(rows, store, joined._steps)
+        return joined
+
+    def _derived(self, rows: _native.Rows, formats: Formats, store: Store | str, *step: object) -> Table:
+        steps = (*self._steps, *step)
+        if as_store(store).name:
+            remember_table_steps(rows, store, steps)
+        return Table(self._graph, rows, formats, steps)
 
 
 class GlobalTable(Generic[K, V]):

@@ -36,8 +36,8 @@ class NewVersions(ClusterCase):
             wait_until(f"the results are {expected}", lambda: app.wait(timedelta(0)) or self.results() == expected)
             self.assertEqual({key: app.store("s").find(key) for key in expected}, expected)
 
-    def refusal(self, build):
-        with self.assertRaisesRegex(ms.StreamsError, "steps before store s have changed") as raised:
+    def refusal(self, build, text="steps before store s have changed"):
+        with self.assertRaisesRegex(ms.StreamsError, text) as raised:
             self.application(build).start().close()
         return str(raised.exception)
 
@@ -67,6 +67,98 @@ class NewVersions(ClusterCase):
         with self.assertLogs("moldau.streams", "WARNING") as logs:
             self.application(self.summing(2), edition=None).start().close()
         self.assertIn("steps before store s have changed", logs.output[0])
+
+    def follow(self, advice, command):
+        self.tool(*re.search(f"`moldau ({command} .*?)`", advice)[1].split())
+
+    def test_a_tables_other_topic_is_refused_until_a_reset_or_until_it_is_accepted(self):
+        def totalling(topic):
+            return lambda flow: flow.table(topic).group_by(lambda n: ("all", n), name="g").sum(store="s")
+
+        second, third = self.topic("second"), self.topic("third")
+        self.send(self.input, 1)
+        self.tool("produce", second, "-K", "=", stdin="k0=5\n")
+        self.run_until(totalling(self.input), {"all": 12})
+        self.follow(self.refusal(totalling(second), f"another topic than {second}"), "streams reset")
+        self.run_until(totalling(second), {"all": 5})
+        self.refusal(totalling(third), f"another topic than {third}")
+
+    def copying(self, topic):
+        return lambda flow: flow.table(topic, "s")
+
+    def test_a_tables_other_topic_can_be_accepted(self):
+        second = self.topic("second")
+        self.send(self.input, 1)
+        self.run_until(self.copying(self.input), dict.fromkeys(KEYS, 1))
+        self.follow(self.refusal(self.copying(second), "store s has the rows of another topic"), "group reset")
+        for value in (2, 3):
+            self.send(second, value)
+            self.run_until(self.copying(second), dict.fromkeys(KEYS, value))
+        self.refusal(self.copying(self.input), "store s has the rows of another topic")
+
+    def test_without_an_edition_a_tables_other_topic_is_a_warning(self):
+        self.send(self.input, 1)
+        self.run_until(self.copying(self.input), dict.fromkeys(KEYS, 1), edition=None)
+        with self.assertLogs("moldau.streams", "WARNING") as logs:
+            self.application(self.copying(self.topic("second")), edition=None).start().close()
+        self.assertIn("store s has the rows of another topic", logs.output[0])
+
+    def test_a_joined_tables_recreated_topic_is_refused_but_the_stream_may_change_its_topic(self):
+        def joining(source):
+            return lambda flow: flow.stream(source).left_join(flow.table(rows, "t"), lambda _, n: n or 0).to_table("s")
+
+        rows, second = self.topic("rows"), self.topic("second")
+        for value, source in enumerate([self.input, second], 1):
+            self.send(rows, value)
+            self.send(source, 0)
+            self.run_until(joining(source), dict.fromkeys(KEYS, value))
+        self.tool("topic", "delete", rows)
+        self.topic("rows")
+        self.tool("produce", rows, "-K", "=", stdin="k0=5\n")
+        self.follow(self.refusal(joining(second), "store t .* deleted and created again"), "streams reset")
+        self.run_until(joining(second), {**dict.fromkeys(KEYS, 0), "k0": 5})
+
+    def test_a_global_table_is_loaded_again_from_its_other_topic(self):
+        def joining(topic):
+            return lambda flow: flow.stream(self.input).left_join(flow.global_table(topic, "g"), lambda _, n: n or 0,
+                                                                  on=lambda key, _: key).to_table("s")
+
+        first, second = self.topic("first"), self.topic("second")
+        self.send(first, 1)
+        self.tool("produce", second, "-K", "=", stdin="k0=5\n")
+        for topic, expected in [(first, dict.fromkeys(KEYS, 1)), (second, {**dict.fromkeys(KEYS, 0), "k0": 5})]:
+            self.send(self.input, 0)
+            self.run_until(joining(topic), expected)
+
+    def test_changed_steps_before_a_stored_table_are_refused_until_they_are_accepted(self):
+        self.send(self.input, 1)
+        for number, step in enumerate([
+                lambda rows, n, store: rows.map_values(lambda row: row * n, store),
+                lambda rows, n, store: rows.filter(lambda row: row <= n, store),
+                lambda rows, n, store: rows.join(rows, lambda row, _: row * n, store),
+                lambda rows, n, store: rows.join(rows, max, store, on=lambda _: f"k{n}"),
+                lambda rows, n, store: rows.to_stream().map_values(lambda row: row * n).to_table(store)]):
+            with self.subTest(number):
+                self.name += "x"
+                self.output = self.topic("out")
+                self.run_until(lambda flow: step(flow.table(self.input, "t"), 1, "s"), dict.fromkeys(KEYS, 1))
+                advice = self.refusal(lambda flow: step(flow.table(self.input, "t"), 2, "s"))
+                store = eval(re.search(r"ms\.Store\(.*\)", advice)[0])
+                self.application(lambda flow: step(flow.table(self.input, "t"), 2, store)).start().close()
+
+    def test_a_new_foreign_key_join_lacks_nothing_and_without_a_name_it_still_refuses_another_key(self):
+        def joining(field, store=""):
+            return lambda flow: flow.table(orders, "o").join(flow.table(self.input, "s"), lambda _, n: n, store,
+                                                             on=ms.field(field)).map_values(operator.neg, "m")
+
+        orders = self.topic("orders")
+        self.send(self.input, 1)
+        self.send(orders, {"a": "k0", "b": "k1"})
+        self.run_until(self.copying(self.input), dict.fromkeys(KEYS, 1))
+        with self.assertNoLogs("moldau.streams", "WARNING"), self.application(joining("a")):
+            wait_until("the orders are joined", lambda: self.results() == dict.fromkeys(KEYS, -1))
+        advice = self.refusal(joining("b"), "give the foreign-key join")
+        self.refusal(joining("b", eval(re.search(r"ms\.Store\(.*\)", advice)[0])), "steps before store m have changed")
 
     def test_a_stream_may_change_its_filter_but_not_its_grouping_field(self):
         def counting(choose, least):

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "streams/runtime/checks/store_formats.hpp"
+#include "streams/runtime/checks/table_topics.hpp"
 #include "streams/runtime/topics/abandoned_topics.hpp"
 #include "streams/runtime/topics/offset_metadata.hpp"
 #include "streams/state/replaced_rows.hpp"
@@ -40,7 +41,10 @@ std::optional<std::string> find_read_input(const application_plan& plan, const s
       if (read_topics.contains(plan.topic_in_cluster(topic))) return plan.topic_in_cluster(topic);
       if (!parts.is_internal(topic) || existing_topics.contains(plan.topic_in_cluster(topic))) continue;
       for (const auto& [name, sink] : parts.nodes) {
-        if (sink.sink.topic == topic) next.push_back(name);
+        if (sink.sink.topic != topic) continue;
+        // A foreign-key join looks up the right table's rows, so it needs only the left table's records.
+        const bool is_of_foreign_key = !parts.internal_topics.at(topic).partitioned_like.empty();
+        next.push_back(is_of_foreign_key ? sink.parents.front() : name);
       }
     }
   }
@@ -114,27 +118,54 @@ result<void> check_new_input_copies(const application_plan& plan, const std::set
   return {};
 }
 
-/// A table's aggregate subtracts each old row by the present steps, so their change leaves wrong totals for good.
+result<void> check_table_topics(const application_plan& plan, const application_options& options,
+                                const std::map<topic_partition, client::committed_offset>& commits) {
+  const std::optional<replaced_topic> found = find_replaced_topic(plan.parts(), commits);
+  if (!found) return {};
+  const std::string problem = fmt::format(
+      "store {0} has the rows of another topic than {1}, {2}. To drop those rows, stop all instances and run `moldau "
+      "streams reset {3} --execute`. To keep them, for example if {1} has the same keys, run `moldau group reset {3} "
+      "--to +0 --accept-state-loss --execute` instead",
+      found->store, found->topic,
+      found->is_recreated ? "which has no committed offsets and seems to have been deleted and created again"
+                          : "which its table now reads",
+      plan.application_id);
+  // With at-least-once, a later task may commit before the first commit of the table's topic.
+  const bool is_certain = !found->is_recreated || options.guarantee == guarantee::exactly_once;
+  if (is_certain && plan.parts().is_exactly_once_by_default) return fail(errc::invalid_argument, problem);
+  options.client.log(client::log_severity::warn, problem);
+  return {};
+}
+
+std::string_view describe_stale_rows(const topology_parts& parts, const store_spec& store) {
+  const bool is_of_table = std::ranges::any_of(parts.nodes, [&](const auto& each) {
+    return each.second.counts_group_members && each.second.stores.front() == store.name;
+  });
+  if (is_of_table) return "it may subtract other values for the table's rows than it has added, and keep wrong totals";
+  if (parts.contents.at(store.name).is_state) return "it may mix the keys of two groupings";
+  return "it keeps the rows that the former steps have computed";
+}
+
+/// A table's aggregate subtracts each old row by the present steps, so their change leaves wrong totals for good. A
+/// stored table's row stays outdated until its next update, which may never come.
 result<void> check_changed_steps(const application_plan& plan, const application_options& options,
                                  const store_spec& store, const std::vector<store_formats>& commits) {
   const topology_parts& parts = plan.parts();
   const auto differs = [&](const store_formats& each) { return has_changed_steps(parts, store, each); };
   if (std::ranges::none_of(commits, differs)) return {};
-  const bool is_of_table = std::ranges::any_of(parts.nodes, [&](const auto& each) {
-    return each.second.counts_group_members && each.second.stores.front() == store.name;
-  });
   std::string problem = fmt::format(
       "the steps before store {} have changed, so {}: undo the change, or stop all instances and run `moldau streams "
       "reset {} --execute`",
-      store.name,
-      is_of_table ? "it may subtract other values for the table's rows than it has added, and keep wrong totals"
-                  : "it may mix the keys of two groupings",
-      plan.application_id);
+      store.name, describe_stale_rows(parts, store), plan.application_id);
   if (parts.interpreter) {
     const store_contents& contents = parts.contents.at(store.name);
-    problem += fmt::format(R"(. If the change gives the same results for all earlier records, pass the store as )"
-                           R"(ms.Store("{}", accept_steps="{}"))",
-                           store.name, contents.steps);
+    // The program can't name the store of a foreign-key join's subscriptions.
+    const std::string how = store.format.contains("subscriptions")
+                                ? "give the foreign-key join store=ms.Store("
+                                : fmt::format(R"(pass the store as ms.Store("{}", )", store.name);
+    problem += fmt::format(R"(. If the change gives the same results for all earlier records, or if you accept the )"
+                           R"(difference, {}accept_steps="{}"))",
+                           how, contents.steps);
     // Programs without an edition must keep starting.
     if (contents.depends_on_steps && parts.is_exactly_once_by_default) return fail(errc::invalid_argument, problem);
   }
@@ -156,6 +187,7 @@ result<void> check_new_stores(const application_plan& plan, const application_op
     const store_formats& committed = each_commit.emplace_back(read_offset_metadata(commit.metadata).formats);
     formats.insert(committed.begin(), committed.end());
   }
+  MOLDAU_TRY(check_table_topics(plan, options, commits));
   for (const auto& [name, store] : plan.parts().stores)
     MOLDAU_TRY(check_changed_steps(plan, options, store, each_commit));
   std::set<std::string> last_read_topics = read_topics;

@@ -11,6 +11,7 @@
 #include <string>
 
 #include "bytes/murmur2.hpp"
+#include "streams/runtime/checks/table_topics.hpp"
 
 namespace moldau::streams {
 namespace {
@@ -282,6 +283,7 @@ store_formats formats_of(const topology_parts& parts, const std::vector<const st
     out[format_key(*store)] = format_number(*store);
     if (const std::string steps = fingerprint_steps(parts, *store); !steps.empty())
       out[steps_key(*store)] = operator_key(steps);
+    add_table_topics(parts, *store, out);
     if (!store->logged) out[unlogged_key(*store)] = 0;
     if (const auto contents = parts.contents.find(store->name); contents != parts.contents.end()) {
       out[contents_key(*store)] = contents_number(parts, contents->second);

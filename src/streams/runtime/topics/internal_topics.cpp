@@ -190,7 +190,8 @@ rt::task<result<void>> check_partitions(client::admin& admin, const application_
         errc::invalid_partitions,
         fmt::format(
             "topic {0} has {1} partitions and the application needs {2}, because the topics that it reads have "
-            "changed and keys have moved. To keep the rows of its named stores, read each such topic as a stream, and "
+            "changed and keys have moved. If no moved key has been processed yet, which the next start checks, you can "
+            "keep the rows of its named stores: read each such topic as a stream, and "
             "call repartition() with {1} partitions before its other steps; for a table, follow that with to_table(). "
             "A reset alone gives partial results unless all stores follow a change of the key. To start over with {2} "
             "partitions, {3}{4}",
