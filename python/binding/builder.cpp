@@ -246,8 +246,12 @@ class shared_record_reader {
 std::int64_t event_time_ms(const step_function& time_of, const datum& key, const datum& value) {
   const datum time = time_of.map(streams::pointer_to(key), streams::pointer_to(value));
   const std::optional<std::string_view> json = time.plain_json();
-  if (json && json->find_first_not_of("0123456789") == std::string_view::npos) return int64_of(time);
+  const bool is_integer = json && json->find_first_not_of("0123456789") == std::string_view::npos;
+  // The Python function decides whether a number that looks like seconds is allowed.
+  constexpr std::size_t digits_of_seconds = 10;
+  if (is_integer && json->size() != digits_of_seconds) return int64_of(time);
   const with_gil held;
+  if (is_integer) return time_of.call(streams::pointer_to(key), streams::pointer_to(value)).integer();
   return python_support().to_epoch_ms(to_python(streams::pointer_to(time))).integer();
 }
 

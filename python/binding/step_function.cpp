@@ -117,8 +117,9 @@ bool step_function::test(const void* key, const void* value) const {
 
 datum step_function::map(const void* key, const void* value) const {
   const json_text field = find_field(*this, value);
-  if (field && operation == native_operation::field) {
-    return *field == "null" ? datum() : datum(codec::plain(datum_at(value).format->kind()), *field);
+  // The Python function decides whether a null is allowed.
+  if (field && operation == native_operation::field && *field != "null") {
+    return {codec::plain(datum_at(value).format->kind()), *field};
   }
   if (field && operation == native_operation::as_floats) return {codec::plain(codec_kind::json_floats), *field};
   if (field && operation == native_operation::finish_mean) {

@@ -8,7 +8,9 @@ from typing import Any, Literal, Union, overload
 
 from .. import _native
 from ._graph import Formats, Function, Graph
+from ._numbers import count_as_floats
 from ._options import Store, as_store, to_ms
+from ._results import check_time
 from ._rows import ROW_KEYS, RowPart, Rows
 from ._serdes import JSON, TEXT, Json, SerdeLike, as_serde
 from ._stream import Stream
@@ -25,8 +27,8 @@ class Builder:
 
     `edition=2027` turns on `watermarks`, `load_tables_first`, `repartition_joins`, `require_grace`,
     `require_repartition` and `refuse_future_times`. It makes exactly-once the default `guarantee` of the application, and
-    state refuses a value that would lose its type. A setting that you pass wins. Without an edition, the defaults are
-    Kafka Streams'.
+    state refuses a value that would lose its type. A function's result of None is an error, and JSON's fractions pass
+    `isinstance(number, float)`. A setting that you pass wins. Without an edition, the defaults are Kafka Streams'.
 
     `key` and `value` are the serdes of every topic and result that names none. Mistakes in the graph, such as a name
     that is used twice, are raised when an application or a driver starts.
@@ -43,6 +45,8 @@ class Builder:
             raise TypeError(f"an edition is a year, such as 2027, not {edition!r}")
         native = _native.topology(canonical_keys, edition or 0, watermarks, load_tables_first, require_grace,
                                   require_repartition, refuse_future_times, repartition_joins)
+        if edition:
+            count_as_floats()
         self._graph = Graph(Formats(as_serde(key, TEXT), as_serde(value, JSON)), native, bool(edition))
         self._settings: dict[tuple[str, ...], tuple[Formats, OffsetReset, Function | None]] = {}
 
@@ -198,7 +202,7 @@ class Builder:
         self._graph.inputs.update(dict.fromkeys(topics, formats))
         if pattern:
             self._graph.patterns[pattern] = formats
-        time_of = None if timestamp_of is None else self._graph.function(timestamp_of, nulls=nulls)
+        time_of = None if timestamp_of is None else self._graph.function(timestamp_of, nulls=nulls, check=check_time)
         keys = self._graph.keys(formats.key)
         key_codec, value_codec = keys._codec, formats.value._codec
         if isinstance(rows := formats.value, Rows):

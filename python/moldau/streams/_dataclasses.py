@@ -19,7 +19,7 @@ from typing import Any, NamedTuple
 from ._annotations import has_pydantic_metadata, record_class, root_model_of, type_hints
 from ._forms import input_name, input_names, is_model, is_named_tuple, lost_members, refuse_loss
 from ._models import output_form, read_model, read_stored_model, stored_form
-from ._numbers import JsonNumber, exact, from_numpy
+from ._numbers import JsonNumber, exact, from_numpy, is_float
 
 Convert = Callable[[Any], Any]
 
@@ -36,9 +36,9 @@ def _unchanged(value: Any) -> Any:
 
 
 def _expect(value: Any, *kinds: type) -> Any:
-    if not isinstance(value, kinds):
+    if not issubclass(type(value), kinds):
         value = from_numpy(value)
-    if not isinstance(value, kinds) or (isinstance(value, bool) and bool not in kinds):
+    if not issubclass(type(value), kinds) or (isinstance(value, bool) and bool not in kinds):
         raise TypeError(f"expected {kinds[0].__name__}, not {value!r:.80}")
     return value
 
@@ -48,7 +48,7 @@ def _checked(*kinds: type) -> Convert:
 
 
 def _read_float(value: Any) -> float:
-    if isinstance(value, float):
+    if is_float(value):
         return value
     number = float(_expect(value, float, int, Decimal))
     if math.isinf(number):

@@ -206,11 +206,14 @@ def field(*path: str, default: object = _REQUIRED) -> Field:
     return Field(path, default)
 
 
-def _number(value: object) -> int | Decimal:
+def _number(value: object, of: object) -> int | Decimal:
     # pydantic writes a Decimal as text.
     value = Decimal(value) if isinstance(value, str) and _DECIMAL_TEXT.fullmatch(value) else from_numpy(value)
     if isinstance(value, bool) or not isinstance(value, (int, float, Decimal)):
-        raise TypeError(f"expected a number, not {value!r:.80}")
+        place = f", in the field {field_name(of)}" if field_name(of) else ""
+        raise TypeError(f"expected a number, not {value!r:.80}{place}. "
+                        "Filter such records before you group them. A record that is already in a repartition topic has "
+                        "passed that filter: skip it with on_processing_error=ms.OnError.SKIP")
     return cast("int | Decimal", exact(value))
 
 
@@ -249,7 +252,7 @@ def fold(operation: Operation, of: Field | Callable[[Any], Any] | str | None = N
     read = field() if of is None else field(of) if isinstance(of, str) else of
 
     def add(aggregate: Any, value: Any) -> Any:
-        result = _FOLDS[operation](aggregate, _number(read(value)))
+        result = _FOLDS[operation](aggregate, _number(read(value), read))
         return JsonNumber(result) if isinstance(result, Decimal) else result
 
     return NativeStep(operation, read._path, add) if isinstance(read, Field) else add

@@ -10,6 +10,7 @@ from .. import _native
 from ._fields import NativeStep, Operation
 from ._keys import KeySerde
 from ._options import Store, as_store
+from ._results import Check, with_check
 from ._rows import ROW_KEYS
 from ._serdes import TEXT, Json, Serde, SerdeLike, WindowedKeys, aggregate_serde
 
@@ -46,11 +47,12 @@ def count_parameters(function: Function, least: int, most: int, *, is_awaited: b
 
 
 class Graph:
-    def __init__(self, defaults: Formats, native: _native.Topology, refuses_subclasses: bool) -> None:
+    def __init__(self, defaults: Formats, native: _native.Topology, has_edition: bool) -> None:
         self.native = native
         self.defaults = defaults
+        self.has_edition = has_edition
         # Whether state refuses an enum's member or a NamedTuple that its serde doesn't name.
-        self.refuses_subclasses = refuses_subclasses
+        self.refuses_subclasses = has_edition
         self.inputs: dict[str, Formats] = {}
         self.patterns: dict[str, Formats] = {}
         self.outputs: dict[str, Formats] = {}
@@ -72,15 +74,18 @@ class Graph:
         return ROW_KEYS if before is ROW_KEYS and self.defaults.key is TEXT else self.defaults.key
 
     def function(self, function: Function, arguments: int = 1, *, nulls: bool = False,
-                 may_take_key: bool = True) -> _native.Function:
-        """A function takes `arguments`, or the key too if it needs one more."""
+                 may_take_key: bool = True, check: Check | None = None) -> _native.Function:
+        """A function takes `arguments`, or the key too if it needs one more. With the edition, `check` sees its results."""
+        called = function._function if isinstance(function, NativeStep) else function
+        if check is not None and self.has_edition:
+            called = with_check(function, check, joins=arguments == 2)
         if isinstance(function, NativeStep):
             if (arguments == 2) != (Operation.ADD <= function._operation <= Operation.MERGE_MEANS):
                 raise TypeError("this step's function takes two values, which a field or a condition doesn't")
-            return _native.function(self.native, function._function, False, nulls, function._operation, function._path,
+            return _native.function(self.native, called, False, nulls, function._operation, function._path,
                                     function._operand)
         takes_key = count_parameters(function, arguments, arguments + may_take_key) > arguments
-        return _native.function(self.native, function, takes_key, nulls, Operation.NONE, (), b"")
+        return _native.function(self.native, called, takes_key, nulls, Operation.NONE, (), b"")
 
     def store(self, given: Store | str, formats: Formats) -> Store:
         """Remembers a named store's formats, for processors, queries and tests."""

@@ -10,7 +10,7 @@ from typing import Any
 from .. import _native
 from . import _support  # noqa: F401 (the native module needs it)
 from ._forms import input_name, is_model, lost_members, members_of, rebuild, refuse_loss
-from ._numbers import JsonNumber, exact, from_numpy
+from ._numbers import JsonNumber, exact, from_numpy, is_float
 
 # As `Kind.JSON`.
 _JSON = _native.codec(4, None, None, from_numpy)
@@ -36,7 +36,7 @@ def read_model(kind: Any, plain: Any) -> Any:
 
 
 def _check_part(value: Any, part: Any) -> Any:
-    if isinstance(value, float) and isinstance(part, (Decimal, int)) and part not in (value, exact(value)):
+    if is_float(value) and isinstance(part, (Decimal, int)) and part not in (value, exact(value)):
         raise refuse_loss(float, f"digits of {part}")
     if isinstance(part, dict) and (is_model(type(value)) or dataclasses.is_dataclass(value)):
         unknown = lost_members(part, members_of(value))

@@ -3,14 +3,28 @@
 from __future__ import annotations
 
 import operator
+import sys
 from collections.abc import Callable
 from decimal import Decimal
 from typing import Any
 
+_counts_as_float = False
+
+
+def count_as_floats() -> None:
+    """Edition 2027. It holds for the whole process, because a number doesn't know its builder."""
+    global _counts_as_float
+    _counts_as_float = True
+
+
+def is_float(value: object) -> bool:
+    """Unlike `isinstance`, it never holds for a JsonNumber."""
+    return issubclass(type(value), float)
+
 
 def exact(value: Any) -> Any:
     """A float stands for the decimal that it prints as, so that 0.1 equals JSON's 0.1. Other values stay."""
-    return Decimal(float.__repr__(value)) if isinstance(value, float) else value
+    return Decimal(float.__repr__(value)) if is_float(value) else value
 
 
 def from_numpy(value: Any) -> Any:
@@ -29,6 +43,14 @@ class JsonNumber(Decimal):
 
     __slots__ = ()
     __hash__ = Decimal.__hash__
+
+    @property  # type: ignore[misc]
+    def __class__(self) -> type:
+        """`isinstance` tries this after the real type, so the usual test for `(int, float)` keeps fractions."""
+        caller = sys._getframe().f_back
+        # The json module would call float's own methods on it, instead of the program's `default`.
+        is_json = caller is not None and caller.f_globals.get("__name__") == "json.encoder"
+        return float if _counts_as_float and not is_json else type(self)
 
     def __reduce__(self) -> tuple[Any, tuple[str]]:
         # Programs without this package may read the pickle.

@@ -15,6 +15,7 @@ from ._grouped import GroupedStream
 from ._options import JoinWindows, Store, as_store, to_ms
 from ._processors import Processor, processor_starter
 from ._records import Headers, Record, RecordDetails
+from ._results import Check, check_pair, check_pairs, check_value, check_values
 from ._rows import ROW_KEYS
 from ._serdes import BYTES, INT64, TEXT, Json, JsonTuples, SerdeLike, as_serde, first_serde, reads_floats, result_serde
 from ._stateful import StatefulMapper
@@ -34,6 +35,9 @@ class Stream(Generic[K, V]):
     A function takes `(value)` or `(key, value)`. It runs on the application's threads, and its exceptions go to
     `on_processing_error`. It isn't called for a null value, unless the stream was read with `nulls=True`: `map_values`
     and `peek` pass such a record on, and other steps drop it. A null key is None.
+
+    With edition 2027, a function that maps or joins returns DELETE for a tombstone, and None is an error unless the value
+    was null. Without the edition, None makes a null.
 
     `key=` and `value=` name the serdes of a step's results, which later topics and stores use. `name=` is the node's name
     in `describe()`. For type checkers, `Stream[K, V]` has keys of `K` and values of `V`.
@@ -68,7 +72,7 @@ class Stream(Generic[K, V]):
 
     def map(self, change: Function, *, key: SerdeLike = None, value: SerdeLike = None, name: str = "") -> Stream:
         """Replaces each record by the pair of key and value that `change` returns."""
-        return self._computed(self._step("MAP", change, name), self._new_formats(key, value), changes_key=True)
+        return self._computed(self._step("MAP", change, name, check_pair), self._new_formats(key, value), changes_key=True)
 
     @overload
     def map_values(self, change: Callable[[V], R], *, value: SerdeLike = None, name: str = "") -> Stream[K, R]: ...
@@ -76,8 +80,8 @@ class Stream(Generic[K, V]):
     def map_values(self, change: Callable[[K, V], R], *, value: SerdeLike = None, name: str = "") -> Stream[K, R]: ...
 
     def map_values(self, change: Function, *, value: SerdeLike = None, name: str = "") -> Stream:
-        """Replaces each value and keeps the key, so that no repartition topic is needed. None makes a null."""
-        return self._computed(self._step("MAPVALUES", change, name), self._result_formats(change, value))
+        """Replaces each value and keeps the key, so that no repartition topic is needed."""
+        return self._computed(self._step("MAPVALUES", change, name, check_value), self._result_formats(change, value))
 
     @overload
     def flat_map(self, change: Callable[[V], Iterable[tuple[K2, R] | list[Any]]], *, key: SerdeLike = None,
@@ -88,7 +92,8 @@ class Stream(Generic[K, V]):
 
     def flat_map(self, change: Function, *, key: SerdeLike = None, value: SerdeLike = None, name: str = "") -> Stream:
         """Makes any number of records of each: `change` returns or yields pairs of key and value."""
-        return self._computed(self._step("FLATMAP", change, name), self._new_formats(key, value), changes_key=True)
+        at = self._step("FLATMAP", change, name, check_pairs)
+        return self._computed(at, self._new_formats(key, value), changes_key=True)
 
     @overload
     def flat_map_values(self, change: Callable[[V], Iterable[R]],
@@ -100,7 +105,7 @@ class Stream(Generic[K, V]):
     def flat_map_values(self, change: Function, *, value: SerdeLike = None, name: str = "") -> Stream:
         """Makes any number of records of each, with its key: `change` returns or yields their values."""
         formats = Formats(self._formats.key, as_serde(value, self._graph.defaults.value))
-        return self._computed(self._step("FLATMAPVALUES", change, name), formats)
+        return self._computed(self._step("FLATMAPVALUES", change, name, check_values), formats)
 
     @overload
     def map_with_state(self, first: Untyped, change: Callable[[Any, V], tuple[Any, R]], store: Store | str, *,
@@ -127,7 +132,7 @@ class Stream(Generic[K, V]):
         self._add_store(options, Formats(self._formats.key, serde), has_any_keys=False)
         start = first_serde(first, serde)
         make = functools.partial(StatefulMapper, change, count_parameters(change, 2, 3) == 3, options.name, start,
-                                 start.encode(first))
+                                 start.encode(first), self._graph.has_edition)
         gathered = self._next(_native.gather_keys(self._at, options.name), self._formats)
         return gathered.process_values(make, stores=[options.name], value=value, name=name)
 
@@ -139,7 +144,7 @@ class Stream(Generic[K, V]):
         in `store`, and keep their order, keys, timestamps and headers. An exception fails every record of the batch.
         """
         count_parameters(change, 1, 1)
-        rule = BatchRule(functools.partial(compute_batch, change), size, wait, False, self._nulls)
+        rule = BatchRule(functools.partial(compute_batch, change), size, wait, False, self._nulls, change)
         results = result_serde(change, value, self._graph.defaults.value, returns_list=True)
         return self._batched(rule, store, Formats(self._formats.key, results), name)
 
@@ -156,7 +161,7 @@ class Stream(Generic[K, V]):
         def call(record: Record) -> Awaitable[R]:
             return change(record.key, record.value) if takes_key else change(record.value)
 
-        rule = BatchRule(functools.partial(compute_concurrently, call), concurrency, wait, True, self._nulls)
+        rule = BatchRule(functools.partial(compute_concurrently, call), concurrency, wait, True, self._nulls, change)
         return self._batched(rule, store, self._result_formats(change, value), name)
 
     @overload
@@ -213,7 +218,7 @@ class Stream(Generic[K, V]):
         formats = Formats(as_serde(key, self._formats.key), as_serde(value, self._formats.value))
         return self._next(self._at, formats, changes_key=not formats.key._writes_like(self._formats.key))
 
-    def repartition(self, name: str = "", *, partitions: int | None = None) -> Stream[K, V]:
+    def repartition(self, name: str = "", partitions: int | None = None) -> Stream[K, V]:
         """Sends the records through the internal topic `<application_id>-<name>-repartition`."""
         if partitions is not None and not 0 < partitions < 2**31:
             raise ValueError(f"a topic can't have {partitions} partitions")
@@ -324,8 +329,8 @@ class Stream(Generic[K, V]):
     def _computed(self, at: _native.Position, formats: Formats, changes_key: bool = False) -> Stream:
         return Stream(self._graph, at, formats, self._nulls, changes_key, True, self._key_choice)
 
-    def _step(self, kind: str, function: Function, name: str) -> _native.Position:
-        return _native.stream_step(self._at, kind, self._graph.function(function, nulls=self._nulls), name)
+    def _step(self, kind: str, function: Function, name: str, check: Check | None = None) -> _native.Position:
+        return _native.stream_step(self._at, kind, self._graph.function(function, nulls=self._nulls, check=check), name)
 
     def _new_formats(self, key: SerdeLike, value: SerdeLike) -> Formats:
         return Formats(as_serde(key, self._graph.default_key(self._formats.key)),
@@ -365,7 +370,7 @@ class Stream(Generic[K, V]):
         self._add_store(options, Formats(INT64, BYTES), has_any_keys=True)
         _native.copy_arguments(self._graph.native)
         waiting = Formats(self._graph.keys(self._formats.key), self._formats.value)
-        make = functools.partial(Batcher, rule, options.name, waiting)
+        make = functools.partial(Batcher, rule, options.name, waiting, self._graph.has_edition)
         start = self._graph.function(processor_starter(self._graph, make, False), nulls=True)
         return self._computed(_native.process(self._at, start, "BATCH", [options.name], name), formats)
 
@@ -381,7 +386,7 @@ class Stream(Generic[K, V]):
         if isinstance(other, Table) and other._formats.key is ROW_KEYS and self._formats.key is TEXT:
             with_row_keys = self._next(self._at, Formats(ROW_KEYS, self._formats.value))
             return with_row_keys._join(kind, other, make, windows, on, grace, value, name, store)
-        joiner = self._graph.function(make, 2)
+        joiner = self._graph.function(make, 2, check=check_value)
         if isinstance(other, Stream) and isinstance(windows, JoinWindows) and on is None and grace is None:
             self._graph.warn_of_keys(self._formats.key)
             # One record may meet several partners.

@@ -27,7 +27,7 @@ class Delete:
 
 
 DELETE = Delete()
-"""An aggregate's function returns this to delete the row."""
+"""An aggregate's function returns this to delete the row. With edition 2027, so does one that maps or joins."""
 
 
 def to_epoch_ms(time: object) -> int:

@@ -8,7 +8,9 @@ from typing import TYPE_CHECKING, Any, Generic, overload
 from .. import _native
 from ._graph import INNER, LEFT, OUTER, Formats, Function, Graph
 from ._options import Store, Suppression
+from ._results import check_value
 from ._serdes import SerdeLike, WindowedKeys, as_serde, result_serde
+from ._support import Delete
 from ._types import K2, K, R, V, W
 
 if TYPE_CHECKING:
@@ -41,16 +43,16 @@ class Table(Generic[K, V]):
         return Table(self._graph, rows, self._formats, (*self._steps, "filter", keep))
 
     @overload
-    def map_values(self, change: Callable[[V], R | None], store: Store | str = "", *,
+    def map_values(self, change: Callable[[V], R | Delete | None], store: Store | str = "", *,
                    value: SerdeLike = None) -> Table[K, R]: ...
     @overload
-    def map_values(self, change: Callable[[K, V], R | None], store: Store | str = "", *,
+    def map_values(self, change: Callable[[K, V], R | Delete | None], store: Store | str = "", *,
                    value: SerdeLike = None) -> Table[K, R]: ...
 
     def map_values(self, change: Function, store: Store | str = "", *, value: SerdeLike = None) -> Table:
-        """Changes the rows' values. None deletes the row."""
+        """Changes the rows' values. DELETE deletes the row with edition 2027, and None does without it."""
         formats = self._result_formats(change, value)
-        rows = _native.map_rows(self._rows, self._graph.function(change), formats.value._codec,
+        rows = _native.map_rows(self._rows, self._graph.function(change, check=check_value), formats.value._codec,
                                 self._graph.store(store, formats))
         return Table(self._graph, rows, formats, (*self._steps, "map", change))
 
@@ -131,7 +133,7 @@ class Table(Generic[K, V]):
         self._graph.check_same(other._graph)
         formats = self._result_formats(make, value)
         rows = _native.join_tables(self._rows, other._rows, None if on is None else self._graph.function(on),
-                                   self._graph.function(make, 2), kind, formats.value._codec,
+                                   self._graph.function(make, 2, check=check_value), kind, formats.value._codec,
                                    self._graph.store(store, formats))
         return Table(self._graph, rows, formats, (*self._steps, "join", kind, other._steps, on, make))
 

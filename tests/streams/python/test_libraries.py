@@ -147,3 +147,17 @@ class Libraries(unittest.TestCase):
         self.assertEqual(driver.take("out", value=ms.BYTES)[0].value, b"[1,0.5,true]")
         self.assertEqual((driver.table("last"), driver.table("sums")), ({"k": [1, 0.5, True]}, {"k": Decimal("0.1")}))
         self.assertEqual(ms.Json(tuple[int, float]).encode((numpy.int32(1), numpy.float32(0.5))), b"[1,0.5]")
+
+
+class EditionNumbers(unittest.TestCase):
+    def test_pydantic_keeps_the_digits_of_a_number_that_counts_as_a_float(self):
+        class Reading(pydantic.BaseModel):
+            rough: float
+            exact: Decimal
+
+        ms.Builder(edition=2027)
+        number = ms.JSON.decode(b"0.12345678901234567890")
+        reading = Reading(rough=number, exact=number)
+        self.assertIs(type(reading.rough), float)
+        self.assertEqual(str(reading.exact), "0.12345678901234567890")
+        self.assertEqual(ms.Json(Reading).encode(reading).count(b"0.12345678901234567890"), 1)

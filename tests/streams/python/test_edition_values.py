@@ -1,0 +1,135 @@
+"""With edition 2027, Python's usual mistakes with None, floats and seconds are harmless or loud."""
+
+import copy
+import json
+import math
+import numbers
+import pickle
+import statistics
+import subprocess
+import sys
+import unittest
+from dataclasses import dataclass
+from datetime import timedelta
+from decimal import Decimal
+
+import moldau.streams as ms
+
+SECOND = timedelta(seconds=1)
+
+
+def steps_returning(result):
+    """Each takes a builder and a stream, and gives a stream."""
+    async def later(value):
+        return result
+
+    def join(left, right):
+        return result
+
+    return {
+        "map_values": lambda flow, s: s.map_values(lambda v: result),
+        "field": lambda flow, s: s.map_values(ms.field("none") if result is None else ms.field("x", default=result)),
+        "map": lambda flow, s: s.map(lambda k, v: (k, result)),
+        "flat_map": lambda flow, s: s.flat_map(lambda k, v: [(k, result)]),
+        "flat_map_values": lambda flow, s: s.flat_map_values(lambda v: (each for each in [result])),
+        "map_with_state": lambda flow, s: s.map_with_state(0, lambda n, v: (n, result), "n"),
+        "map_batches": lambda flow, s: s.map_batches(lambda values: [result], size=1, wait=SECOND),
+        "map_async": lambda flow, s: s.map_async(later, concurrency=1),
+        "table": lambda flow, s: s.to_table().map_values(lambda v: result).to_stream(),
+        "join with a table": lambda flow, s: s.left_join(flow.table("other"), join),
+        "join with a global table": lambda flow, s: s.left_join(flow.global_table("other"), join),
+        "join of streams": lambda flow, s: s.join(s, join, ms.within(SECOND, grace=SECOND)),
+        "join of tables": lambda flow, s: s.to_table().left_join(flow.table("other"), join).to_stream(),
+    }
+
+
+def run(step, values, edition=2027, **source):
+    flow = ms.Builder(edition=edition, watermarks=False)
+    step(flow, flow.stream("in", **source)).to("out")
+    driver = ms.TopologyDriver(flow, start_ms=1_800_000_000_000)
+    for value in values:
+        driver.send("in", "key", value)
+    return [each.value for each in driver.take("out")]
+
+
+class Tombstones(unittest.TestCase):
+    def test_none_is_refused(self):
+        for name, step in steps_returning(None).items():
+            with self.subTest(name), self.assertRaisesRegex(ms.StreamsError, "Return the new value.*filter.*ms.DELETE"):
+                run(step, [{"none": None}])
+
+    def test_delete_writes_one(self):
+        for name, step in steps_returning(ms.DELETE).items():
+            with self.subTest(name):
+                self.assertEqual(run(step, [{}]), [None])
+
+    def test_none_writes_one_without_the_edition(self):
+        for name, step in steps_returning(None).items():
+            with self.subTest(name):
+                self.assertEqual(run(step, [{"none": None}], edition=None), [None])
+
+    def test_those_of_a_table_are_forwarded(self):
+        def step(flow, stream):
+            changes = stream.to_table().to_stream(nulls=True).map(lambda k, v: (k, v)).map_values(lambda v: v)
+            return changes.map_batches(list, size=1, wait=SECOND).map_with_state(0, lambda n, v: (n, v), "n")
+
+        self.assertEqual(run(step, [1, None]), [1, None])
+
+    def test_a_list_drops_repeats(self):
+        def step(flow, stream):
+            return stream.map_with_state(False, lambda seen, v: (True, [] if seen else [v]), "seen").flat_map_values(list)
+
+        self.assertEqual(run(step, [1, 2]), [1])
+
+
+@dataclass
+class Reading:
+    rough: float
+    exact: Decimal
+    either: int | float
+
+
+class Fractions(unittest.TestCase):
+    def setUp(self):
+        ms.Builder(edition=2027)
+
+    def test_the_usual_filter_keeps_them_and_their_sum_is_exact(self):
+        def step(flow, stream):
+            return stream.filter(lambda v: isinstance(v, (int, float))).group_by_key().sum(lambda v: v).to_stream()
+
+        self.assertEqual(str(run(step, [Decimal("0.10"), "bad", Decimal("0.20"), 1])[-1]), "1.30")
+
+    def test_they_work_with_the_standard_library(self):
+        number = ms.JSON.decode(b"20.50")
+        for kind in (float, Decimal, numbers.Real):
+            self.assertIsInstance(number, kind)
+        for same in (copy.copy(number), copy.deepcopy(number), pickle.loads(pickle.dumps(number))):
+            self.assertEqual(str(same), "20.50")
+        self.assertFalse(math.isnan(number))
+        self.assertEqual((round(number), str(round(number, 1))), (20, "20.5"))
+        self.assertEqual(statistics.mean([number, 20]), Decimal("20.25"))
+        self.assertEqual(json.dumps([number], indent=0, default=str), '[\n"20.50"\n]')
+
+    def test_a_dataclass_gets_its_declared_types(self):
+        reading = ms.Json(Reading).decode(b'{"rough": 0.1, "exact": 0.10, "either": 0.5}')
+        self.assertEqual([type(each) for each in vars(reading).values()], [float, Decimal, float])
+
+    def test_they_are_no_floats_without_the_edition(self):
+        program = "import moldau.streams as ms; ms.Builder(); assert not isinstance(ms.JSON.decode(b'0.5'), float)"
+        subprocess.run([sys.executable, "-c", program], check=True)
+
+
+class Messages(unittest.TestCase):
+    def test_seconds_are_a_read_error(self):
+        for time_of in (ms.field("t"), lambda v: v["t"]):
+            with self.assertRaisesRegex(ms.StreamsError, "looks like seconds"):
+                run(lambda flow, s: s, [{"t": 1_700_000_000}], timestamp_of=time_of)
+            self.assertEqual(len(run(lambda flow, s: s, [{"t": 1_700_000_000}], None, timestamp_of=time_of)), 1)
+            self.assertEqual(len(run(lambda flow, s: s, [{"t": 5}, {"t": 1_700_000_000_000}], timestamp_of=time_of)), 2)
+
+    def test_a_sum_names_its_null_field_and_a_remedy(self):
+        with self.assertRaisesRegex(ms.StreamsError, "in the field amount.*Filter.*OnError.SKIP"):
+            run(lambda flow, s: s.group_by_key().sum("amount").to_stream(), [{"amount": None}])
+
+    def test_repartition_takes_its_partitions_by_position(self):
+        self.assertEqual(run(lambda flow, s: s.repartition("orders", 4), [1]), [1])
