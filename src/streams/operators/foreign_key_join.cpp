@@ -9,6 +9,7 @@
 #include "moldau/streams/joins.hpp"
 #include "moldau/streams/windows.hpp"
 #include "streams/operators/foreign_key_format.hpp"
+#include "streams/operators/join_lookups.hpp"
 #include "streams/operators/join_sides.hpp"
 #include "streams/operators/operator_time.hpp"
 #include "streams/operators/table_state.hpp"
@@ -166,6 +167,7 @@ class subscription_responder final : public processor {
   void init() override {
     reader_ = right_->read_from(here());
     node_ = &dynamic_cast<operator_context&>(here());
+    counts_ = as_operator_context(here()).counts_of_join();
   }
 
   void process(const untyped_record& in) override {
@@ -173,6 +175,7 @@ class subscription_responder final : public processor {
     if (subscription.kind == subscription_kind::unsubscribe) return;
     std::int64_t row_ms = -1;
     const bool is_found = in.key != nullptr && reader_->get(in.key, *row_, row_ms);
+    if (in.key != nullptr) count_lookup(counts_, is_found);
     // An earlier run may have responded with a row whose deletion has come first this time.
     if (!is_found && subscription.kind == subscription_kind::respond_if_found && !node_->may_be_replayed()) return;
     subscription_response response{
@@ -192,6 +195,7 @@ class subscription_responder final : public processor {
   value_writer bytes_;
   std::unique_ptr<row_reader> reader_;
   const operator_context* node_ = nullptr;
+  join_counts* counts_ = nullptr;
 };
 
 /// Right side: sends each update to the row's subscribers.
@@ -200,7 +204,10 @@ class subscriber_notifier final : public processor {
   explicit subscriber_notifier(const foreign_key_plan& plan)
       : store_(plan.subscription_store), key_(plan.right_key), value_(plan.right_value) {}
 
-  void init() override { rows_ = &here().store<key_value_store>(store_); }
+  void init() override {
+    rows_ = &here().store<key_value_store>(store_);
+    counts_ = as_operator_context(here()).counts_of_join();
+  }
 
   void process(const untyped_record& in) override {
     if (in.key == nullptr) return here().drop("its key is null");
@@ -209,17 +216,20 @@ class subscriber_notifier final : public processor {
     if (const auto bytes = value_.write(in.value)) response.right_value = as_text(*bytes);
     const std::vector<std::byte> prefix = subscription_key(*key_.write(in.key), {});
     const std::vector<std::byte> end = key_after(prefix);
+    bool has_subscriber = false;
     // The only child is a sink, so no store changes during the walk.
     rows_->walk(bytes_view(prefix), bytes_view(end), [&](bytes_view row, bytes_view stored, std::int64_t) {
       if (!as_text(row).starts_with(as_text(prefix))) return false;
       const result<row_subscription> subscription = row_subscription_serde().read(stored);
       if (!subscription) throw record_refused(subscription.error().message);
+      has_subscriber = true;
       response.hash = subscription->hash;
       response.left_partition = subscription->left_partition;
       forward(
           {.key = &subscription->left_key, .value = &response, .timestamp_ms = in.timestamp_ms, .headers = in.headers});
       return true;
     });
+    if (in.value != nullptr) count_lookup(counts_, has_subscriber);
   }
 
  private:
@@ -234,6 +244,7 @@ class subscriber_notifier final : public processor {
   value_writer key_;
   value_writer value_;
   key_value_store* rows_ = nullptr;
+  join_counts* counts_ = nullptr;
 };
 
 /// Left side: joins each response with the left row, unless it is stale.

@@ -6,6 +6,7 @@
 #include <optional>
 #include <utility>
 
+#include "streams/operators/join_lookups.hpp"
 #include "streams/operators/join_sides.hpp"
 #include "streams/operators/key_agreement.hpp"
 #include "streams/operators/operator_time.hpp"
@@ -77,6 +78,7 @@ class joining_side final : public processor {
     partners_ = &here().store<window_store>(is_left_ ? join_->right_store : join_->left_store);
     partners_time_ = &dynamic_cast<const timed_store&>(*partners_);
     node_ = &as_operator_context(here());
+    counts_ = node_->counts_of_join();
     if (join_->kept_store.empty()) return;
     kept_ = &here().store<unmatched_records>(join_->kept_store);
     time_ms_ = find_operator_time(here(), join_->kept_store);
@@ -115,7 +117,7 @@ class joining_side final : public processor {
       node_->drop_late("its join window has closed, so it may miss partners");
     }
     const join_side other = is_left_ ? join_side::right : join_side::left;
-    bool is_alone = may_stay_alone_;
+    bool is_alone = true;
     partners_->walk(key, from_ms, to_ms, [&](bytes_view, std::int64_t time_ms, bytes_view value, std::int64_t) {
       is_alone = false;
       if (kept_ != nullptr) {
@@ -129,7 +131,8 @@ class joining_side final : public processor {
       forward(out);
       return true;
     });
-    if (!is_alone) return;
+    count_lookup(counts_, !is_alone);
+    if (!is_alone || !may_stay_alone_) return;
     // Kafka Streams leaves the grace period out here, and so reports no partner while one may still come.
     if (add_saturated(to_ms, join_->windows.grace_ms) < kept_->time_ms()) return forward_alone(in);
     kept_->keep(side_, in.timestamp_ms, key, *value_.write(in.value), in.timestamp_ms);
@@ -226,6 +229,7 @@ class joining_side final : public processor {
   unmatched_records* kept_ = nullptr;
   const timed_store* partners_time_ = nullptr;
   operator_context* node_ = nullptr;
+  join_counts* counts_ = nullptr;
   /// Shared by both sides, as `kept_` is.
   std::int64_t* time_ms_ = nullptr;
   std::int64_t* seen_ms_ = nullptr;

@@ -5,6 +5,7 @@
 #include "moldau/streams/joins.hpp"
 #include "moldau/streams/table_joins.hpp"
 #include "streams/operators/join_buffer.hpp"
+#include "streams/operators/join_lookups.hpp"
 #include "streams/operators/join_sides.hpp"
 #include "streams/operators/key_agreement.hpp"
 #include "streams/operators/shared_source_join.hpp"
@@ -48,10 +49,7 @@ class row_joiner final : public processor {
     if (key == nullptr && !may_miss_ && !choose_) return here().drop("its key is null");
     std::int64_t timestamp_ms = -1;
     const bool found = key != nullptr && reader_->get_as_of(key, in.timestamp_ms, *row_, timestamp_ms);
-    if (counts_ != nullptr && (key != nullptr || !may_miss_)) {
-      ++counts_->lookups;
-      if (!found) ++counts_->misses;
-    }
+    if (key != nullptr || !may_miss_) count_lookup(counts_, found);
     // The later change may also have removed the row.
     if (timestamp_ms > in.timestamp_ms) node_->note_later_row(timestamp_ms - in.timestamp_ms);
     if (!found && !may_miss_) return;
@@ -88,6 +86,7 @@ class joining_table final : public processor {
   void init() override {
     node_ = &as_operator_context(here());
     reader_ = others_->read_from(here());
+    counts_ = node_->counts_of_join();
   }
 
   void process(const untyped_record& in) override {
@@ -95,6 +94,7 @@ class joining_table final : public processor {
     if (!in.is_latest) return here().drop(out_of_order_update);
     std::int64_t timestamp_ms = -1;
     const void* other = reader_->get(in.key, *row_, timestamp_ms) ? row_->get() : nullptr;
+    if (in.value != nullptr) count_lookup(counts_, other != nullptr);
     // Without the other row there is nothing to join, unless this one may stand alone.
     const bool may_stand_alone = join_->kind == join_kind::outer || (join_->kind == join_kind::left && is_left_);
     if (other == nullptr && (!may_stand_alone || (in.value == nullptr && in.old_value == nullptr))) {
@@ -131,6 +131,7 @@ class joining_table final : public processor {
   std::unique_ptr<any_value> old_;
   std::unique_ptr<row_reader> reader_;
   operator_context* node_ = nullptr;
+  join_counts* counts_ = nullptr;
 };
 
 /// KTableKTableJoinMerger: the joined table's own node, which keeps the rows if they have a store.

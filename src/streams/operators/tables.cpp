@@ -40,7 +40,7 @@ class stored_reader final : public row_reader {
  private:
   void note_lookup(bytes_view key, std::int64_t time_ms, bool is_found) {
     // The join itself reports the later row of a table without versions.
-    const bool has_newest = deletions_ == nullptr && lookups_->has_gap() && in_.get(key, newest_);
+    const bool has_newest = deletions_ == nullptr && (!is_found || lookups_->has_gap()) && in_.get(key, newest_);
     lookups_->note_lookup(key, time_ms, is_found, has_newest ? newest_.timestamp_ms : -1);
   }
 

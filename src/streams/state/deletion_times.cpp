@@ -28,7 +28,7 @@ std::int64_t table_with_deletions::deletion_ms(bytes_view key) const {
 }
 
 void table_with_deletions::put(bytes_view key, std::optional<bytes_view> value, std::int64_t timestamp_ms) {
-  check_update(key, timestamp_ms);
+  check_update(key, timestamp_ms, !value);
   note_update(key, !value, timestamp_ms);
   rows_.put(key, value, timestamp_ms);
 }

@@ -72,6 +72,8 @@ bool leading_table::get_as_of(bytes_view key, std::int64_t time_ms, stored_value
   oldest_lookup_ms_ = std::min(oldest_lookup_ms_, time_ms);
   std::int64_t next_ms = -1;
   const bool is_found = find_row(key, time_ms, into, next_ms);
+  // After a miss, the next change is the writing of the row that was read.
+  if (!is_found && next_ms >= 0 && !has_gap()) next_ms = into.timestamp_ms;
   // A table that follows the stream's time may have yet to read a row that was written before the record.
   const bool awaits_row = !is_found && history_ && history_->written_ms;
   note_lookup(key, awaits_row ? std::max(time_ms, history_->written_ms()) : time_ms, is_found, next_ms);
@@ -131,7 +133,7 @@ bool leading_table::was_deleted(bytes_view key, std::int64_t time_ms) {
 }
 
 void leading_table::put(bytes_view key, std::optional<bytes_view> value, std::int64_t timestamp_ms) {
-  check_update(key, timestamp_ms);
+  check_update(key, timestamp_ms, !value);
   const bool has_row = rows_.get(key, old_row_);
   if (history_) history_->highest_ms = std::max(history_->highest_ms, timestamp_ms);
   // In a replay, both stores may already have this update.

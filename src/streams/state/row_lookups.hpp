@@ -20,6 +20,8 @@ class row_lookups {
 
   /// Until this call, the other functions report nothing.
   void watch_lookups(reporter of_late_row, reporter of_removed_row);
+  /// For an inner join: a row is also late if it was written shortly after a record that found none.
+  void watch_misses() { watches_misses_ = true; }
   [[nodiscard]] bool is_watched() const { return !recent_.empty(); }
   /// Records are missing in the table's topic before one with this time, as after compaction.
   virtual void note_gap(std::int64_t time_ms, std::int64_t now_ms);
@@ -28,7 +30,7 @@ class row_lookups {
   /// `next_ms` is the time of a later change of the key that the table already has, or -1.
   void note_lookup(bytes_view key, std::int64_t time_ms, bool is_found, std::int64_t next_ms);
   /// Before the table takes an update.
-  void check_update(bytes_view key, std::int64_t row_ms);
+  void check_update(bytes_view key, std::int64_t row_ms, bool is_deletion);
 
  private:
   struct lookup {
@@ -38,6 +40,8 @@ class row_lookups {
     /// Those since the key's last update: how many found no row, and how many found one.
     std::uint32_t misses = 0;
     std::uint32_t hits = 0;
+    /// The last lookup found no row, and the table had no later one either.
+    bool awaits_row = false;
   };
 
   /// Compaction removes a row only if the key has a later change, and then all the rows before it too.
@@ -45,6 +49,9 @@ class row_lookups {
     return next_ms > time_ms && next_ms <= gap_seen_ms_ && (!is_found || time_ms < gap_until_ms_);
   }
 
+  void check_miss(std::int64_t time_ms, std::int64_t row_ms) const;
+
+  bool watches_misses_ = false;
   reporter report_late_row_;
   reporter report_removed_row_;
   /// By the hashes of the keys.

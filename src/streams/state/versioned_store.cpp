@@ -139,7 +139,7 @@ class versioned_rows final : public versioned_store, public row_lookups {
   put_outcome put_version(bytes_view key, std::optional<bytes_view> value, std::int64_t timestamp_ms) override {
     if (timestamp_ms < 0) throw record_refused(fmt::format("a version in store {} needs a timestamp", name_));
     if (timestamp_ms < history_start_ms()) return put_outcome::too_old;
-    check_update(key, timestamp_ms);
+    check_update(key, timestamp_ms, !value);
     const bool is_latest = !has_version_after(key, timestamp_ms);
     *time_ms_ = std::max(*time_ms_, parts_.limit_to_watermark(timestamp_ms));
     if (!has_state_row_) save_state();

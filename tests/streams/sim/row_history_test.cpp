@@ -29,6 +29,10 @@ text describe_match(const text& order, const text* row) {
   return order + ":" + (row != nullptr ? *row : "none");
 }
 
+text own_value(const text& value) {
+  return value;
+}
+
 class RowHistory : public ::testing::Test {
  protected:
   void SetUp() override {
@@ -113,8 +117,6 @@ class EveryTable : public RowHistory, public ::testing::WithParamInterface<std::
     flow_ = builder({.edition = 2027, .repartition_joins = std::get<1>(GetParam())});
     join(make_table(topic));
   }
-
- private:
   table<text, text> make_table(const text& topic) {
     const auto last = [](const text&, const text& row) { return row; };
     const auto own_ms = [](const record_view& row, std::int64_t) { return row.timestamp_ms; };
@@ -328,6 +330,61 @@ TEST_F(BehindALeftJoin, ARepartitionSortsAnOutput) {
   EXPECT_EQ(written.size(), orders);
   EXPECT_TRUE(std::ranges::is_sorted(written, {}, &text_record::timestamp_ms));
 }
+
+TEST_P(EveryTable, AnInnerJoinReportsARowThatFollowsItsRecord) {
+  flow_ = builder({.edition = 2027, .repartition_joins = std::get<1>(GetParam())});
+  const table<text, text> rows = make_table("rows");
+  flow_.stream<text, text>("orders").join(rows, std::plus<text>()).to("out");
+  run();
+  cluster_.write("orders", {{"a", "1"}, {"b", "2"}, {"c", "3"}, {"d", "4"}});
+  cluster_.live(1s);
+  cluster_.write("rows", {{"a", "soon"}, {"d", std::nullopt}});
+  cluster_.live(30s);
+  EXPECT_TRUE(app_.has_warned("prices got 1 record too late for a join"));
+  cluster_.write("rows", {{"b", "in time"}});
+  cluster_.live(40s);
+  cluster_.write("rows", {{"c", "much later"}});
+  cluster_.live(90s);
+  EXPECT_TRUE(app_.has_warned("prices got 1 record (2 since the start) too late for a join"));
+  EXPECT_FALSE(app_.has_warned("3 since the start"));
+}
+
+TEST_F(RowHistory, AJoinOfTablesFindsARowThatFollowsItsRecord) {
+  const auto rows = flow_.table<text, text>("rows");
+  flow_.stream<text, text>("orders").to_table().join(rows, own_value, std::plus<text>()).to_stream().to("out");
+  run();
+  cluster_.write("orders", {{"1", "a"}});
+  cluster_.live(1s);
+  cluster_.write("rows", {{"a", ":new"}});
+  cluster_.live(30s);
+  EXPECT_THAT(results(), ElementsAre("a:new"));
+}
+
+/// A join of two streams, of two tables, and by a foreign key. The parameter's second part is a prefix of one side's
+/// keys.
+class BothSides : public RowHistory, public ::testing::WithParamInterface<std::tuple<int, text>> {};
+
+TEST_P(BothSides, KeysThatNeverMatchAreReported) {
+  const auto& [kind, prefix] = GetParam();
+  if (kind == 0) {
+    const join_windows windows{.before_ms = 60'000, .after_ms = 60'000, .grace_ms = 0};
+    flow_.stream<text, text>("orders").join(flow_.stream<text, text>("rows"), std::plus<text>(), windows).to("out");
+  } else {
+    const auto orders = flow_.table<text, text>("orders");
+    const auto rows = flow_.table<text, text>("rows");
+    (kind == 1 ? orders.join(rows, std::plus<text>()) : orders.join(rows, own_value, std::plus<text>()))
+        .to_stream()
+        .to("out");
+  }
+  for (int i = 0; i < 30; ++i) cluster_.write("orders", {{std::to_string(i), std::to_string(i)}});
+  for (int i = 0; i < 30; ++i) cluster_.write("rows", {{prefix + std::to_string(i), "row"}});
+  run();
+  EXPECT_EQ(results().empty(), !prefix.empty());
+  EXPECT_EQ(app_.has_warned("found no partner for any of 30 records"), !prefix.empty());
+  EXPECT_FALSE(app_.has_warned("found no row"));
+}
+
+INSTANTIATE_TEST_SUITE_P(Joins, BothSides, ::testing::Combine(::testing::Range(0, 3), ::testing::Values("", "\"")));
 
 TEST_P(EveryTable, ReportsARowThatARecordOfItsKeyHasPassed) {
   join_table_of("rows");

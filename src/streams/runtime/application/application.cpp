@@ -14,6 +14,7 @@
 
 #include "moldau/client/admin.hpp"
 #include "rt/spawn.hpp"
+#include "streams/operators/join_lookups.hpp"
 #include "streams/runtime/application/application_impl.hpp"
 #include "streams/runtime/application/host_and_port.hpp"
 #include "streams/runtime/task/failures.hpp"
@@ -525,7 +526,10 @@ result<void> application::close(std::chrono::milliseconds within) {
 }
 
 std::map<std::string, join_counts> join_metrics(const application& of) {
-  return application::impl::behind(of).board().joins();
+  const application::impl& app = application::impl::behind(of);
+  std::map<std::string, join_counts> out = app.board().joins();
+  std::erase_if(out, [&](const auto& each) { return is_side_of_join(app.flow().parts().at(each.first)); });
+  return out;
 }
 
 }  // namespace moldau::streams

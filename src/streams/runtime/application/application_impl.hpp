@@ -31,6 +31,7 @@ class application::impl : public std::enable_shared_from_this<application::impl>
 
   [[nodiscard]] static const impl& behind(const application& handle) { return *handle.impl_; }
   [[nodiscard]] const status_board& board() const { return board_; }
+  [[nodiscard]] const topology& flow() const { return *flow_; }
   [[nodiscard]] const std::shared_ptr<query_router>& queries() const { return queries_; }
   /// In a simulation it doesn't wait. Errors: why the application failed; `errc::timed_out`;
   /// `errc::invalid_argument` on a thread that it would wait for.

@@ -148,6 +148,7 @@ void task::watch_joined_tables() {
       auto* const table = dynamic_cast<row_lookups*>(find_store(name));
       if (table == nullptr || node->spec().joined_table.empty()) continue;
       table->watch_lookups(reporter_of(name, late_kind::late_row), reporter_of(name, late_kind::later_row));
+      if (!node->spec().wants_null_keys) table->watch_misses();
     }
   }
 }

@@ -4,6 +4,7 @@
 #include <string>
 #include <utility>
 
+#include "streams/operators/join_lookups.hpp"
 #include "streams/runtime/thread/stream_thread.hpp"
 
 /// Periodic work of a stream thread. None of it waits for the brokers.
@@ -28,10 +29,29 @@ const topic_partition* awaited_partition(const task_slot& slot) {
   return nullptr;
 }
 
+void warn_of_unmatched_sides(const thread_services& with, const std::map<std::string, join_counts>& joins) {
+  // While a backlog is read, the partners of the first records may be yet to come.
+  const std::uint64_t misses_min = with.counts.processed_per_second == 0 ? 20 : 1'000;
+  std::map<std::string, std::uint64_t> first_sides;
+  for (const auto& [node, counts] : joins) {
+    const node_spec& side = with.plan.parts().at(node);
+    if (!is_side_of_join(side) || counts.misses < counts.lookups || counts.misses < misses_min) continue;
+    const auto [other, is_first] = first_sides.try_emplace(side.children.front(), counts.misses);
+    if (is_first || !with.held->placements().is_new_warning("misses of " + other->first)) continue;
+    with.warn(
+        "{} found no partner for any of {} records of one side and {} of the other. If that is unexpected, compare "
+        "the keys of both sides: one producer may write them as JSON, with quotes, or as binary numbers",
+        node, counts.misses, other->second);
+  }
+}
+
 void warn_of_join_misses(const thread_services& with) {
   constexpr std::uint64_t many_misses = 20;
   constexpr std::uint64_t left_misses_min = 3;
-  for (const auto& [node, counts] : with.board.joins()) {
+  const std::map<std::string, join_counts> joins = with.board.joins();
+  warn_of_unmatched_sides(with, joins);
+  for (const auto& [node, counts] : joins) {
+    if (is_side_of_join(with.plan.parts().at(node))) continue;
     // A left join expects misses, and one match shows that the keys of its sides agree.
     const bool is_left = with.plan.parts().at(node).wants_null_keys;
     const bool has_no_match = counts.misses == counts.lookups && counts.misses >= (is_left ? left_misses_min : 1);

@@ -61,8 +61,11 @@ std::string describe_late_records(late_kind kind, const std::string& number, std
           number, lateness_ms, has_watermarks ? "" : "Call use_watermarks() to get the rows of the records' times. ");
     case late_kind::late_row:
       return fmt::format(
-          "got {} too late for a join: a record of the same key that is up to {} ms newer had already been joined "
-          "without that change. If another Streams application writes the table's topic, remove the repartition() "
+          "got {} too late for a join: a record of the same key, up to {} ms apart, was joined without that change. "
+          "An inner join drops a record that finds no row. If rows may be written after their records, such as a new "
+          "customer after the first order, no grace period helps: give each record a key of its own, call to_table(), "
+          "and join the two tables by the foreign key. If another Streams application writes the table's topic, remove "
+          "the repartition() "
           "before its to(), which holds the rows back, or compute the table in this application. Otherwise give the "
           "table a history, and the join a grace period that covers the delay",
           number, lateness_ms);
