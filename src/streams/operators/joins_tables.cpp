@@ -322,6 +322,8 @@ flow_position join_global_table(const flow_position& left, const table_position&
     return std::make_unique<row_joiner>(rows, how, may_miss, choose, make_key_room());
   });
   if (may_miss) want_null_keys(*left.in, next.node);
+  for (global_store_spec& each : left.in->parts().globals)
+    each.has_inner_join |= !may_miss && each.fill == right.at.node;
   next.value = {};
   return next;
 }

@@ -45,7 +45,7 @@ struct group_emptiness {
 };
 
 /// How a record has missed the result that it would have had in the order of time.
-enum class late_kind : std::uint8_t { dropped, out_of_order, later_aggregate, later_row, late_row };
+enum class late_kind : std::uint8_t { dropped, out_of_order, later_aggregate, later_row, late_row, late_global_row };
 
 /// The part of a node's context that only the library's operators use.
 class operator_context : public context {

@@ -9,6 +9,7 @@
 #include "streams/operators/skipped_rows.hpp"
 #include "streams/operators/table_state.hpp"
 #include "streams/state/deletion_times.hpp"
+#include "streams/state/read_only_store.hpp"
 #include "streams/state/replaced_rows.hpp"
 #include "streams/topology/time_order.hpp"
 #include "streams/topology/topology_parts.hpp"
@@ -20,13 +21,16 @@ namespace {
 class stored_reader final : public row_reader {
  public:
   stored_reader(key_value_store& in, const serde_ptr& key, serde_ptr value, const operator_context& node)
-      : in_(in), rows_(in, key, std::move(value)), key_(key), node_(node) {}
+      : in_(in), rows_(in, key, std::move(value)), key_(key), node_(node) {
+    if (const auto* global = dynamic_cast<const read_only_store*>(&in)) watched_global_ = global->watched_table();
+  }
   bool get(const void* key, any_value& into, std::int64_t& timestamp_ms) override {
     return rows_.get(key, into, timestamp_ms);
   }
   bool get_as_of(const void* key, std::int64_t time_ms, any_value& into, std::int64_t& timestamp_ms) override {
     const bool is_found = rows_.get_as_of(key, time_ms, into, timestamp_ms);
     if (lookups_ != nullptr && lookups_->is_watched()) note_lookup(*key_.write(key), time_ms, is_found);
+    if (watched_global_ != nullptr) watched_global_->note_shared_lookup(*key_.write(key), time_ms, is_found);
     if (deletions_ == nullptr) return is_found;
     if (!is_found) {
       timestamp_ms = deletions_->deletion_ms(*key_.write(key));
@@ -50,6 +54,7 @@ class stored_reader final : public row_reader {
   const operator_context& node_;
   const deletion_times* deletions_ = dynamic_cast<const deletion_times*>(&in_);
   row_lookups* lookups_ = dynamic_cast<row_lookups*>(&in_);
+  table_with_deletions* watched_global_ = nullptr;
   stored_value newest_;
 };
 

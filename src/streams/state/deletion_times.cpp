@@ -28,9 +28,15 @@ std::int64_t table_with_deletions::deletion_ms(bytes_view key) const {
 }
 
 void table_with_deletions::put(bytes_view key, std::optional<bytes_view> value, std::int64_t timestamp_ms) {
-  check_update(key, timestamp_ms, !value);
   note_update(key, !value, timestamp_ms);
   rows_.put(key, value, timestamp_ms);
+  const std::lock_guard held(mutex_);
+  check_update(key, timestamp_ms, !value);
+}
+
+void table_with_deletions::note_shared_lookup(bytes_view key, std::int64_t time_ms, bool is_found) {
+  const std::lock_guard held(mutex_);
+  note_lookup(key, time_ms, is_found, /*next_ms=*/-1);
 }
 
 void table_with_deletions::restore(const changelog_record& from) {

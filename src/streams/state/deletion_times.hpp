@@ -33,6 +33,9 @@ class table_with_deletions final : public key_value_store, public deletion_times
   [[nodiscard]] std::int64_t deletion_ms(bytes_view key) const override;
   [[nodiscard]] bool has_only_first_rows() const override { return has_only_first_rows_; }
 
+  /// `note_lookup` for the threads that read a global table. An update between the lookup and this call isn't reported.
+  void note_shared_lookup(bytes_view key, std::int64_t time_ms, bool is_found);
+
   bool get(bytes_view key, stored_value& into) override { return rows_.get(key, into); }
   void put(bytes_view key, std::optional<bytes_view> value, std::int64_t timestamp_ms) override;
   void walk(std::optional<bytes_view> from, std::optional<bytes_view> to, const visitor& visit) override {

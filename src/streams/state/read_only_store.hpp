@@ -30,6 +30,11 @@ class read_only_store final : public key_value_store, public deletion_times {
   [[nodiscard]] bool has_only_first_rows() const override {
     return deletions_ != nullptr && deletions_->has_only_first_rows();
   }
+  /// Null unless the table reports the rows that came too late for a join.
+  [[nodiscard]] table_with_deletions* watched_table() const {
+    auto* const table = dynamic_cast<table_with_deletions*>(&of_);
+    return table != nullptr && table->is_watched() ? table : nullptr;
+  }
 
  private:
   [[noreturn]] void refuse_write() const {

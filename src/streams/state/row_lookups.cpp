@@ -11,8 +11,6 @@ namespace moldau::streams {
 namespace {
 
 constexpr std::size_t remembered_lookups = 4'096;
-/// A row that follows a miss by more than this is an ordinary new row.
-constexpr std::int64_t missed_row_delay_max_ms = 60'000;
 
 }  // namespace
 
@@ -40,7 +38,7 @@ void row_lookups::note_lookup(bytes_view key, std::int64_t time_ms, bool is_foun
 }
 
 void row_lookups::check_miss(std::int64_t time_ms, std::int64_t row_ms) const {
-  if (watches_misses_ && row_ms - time_ms <= missed_row_delay_max_ms) report_late_row_(std::abs(row_ms - time_ms));
+  if (row_ms - time_ms <= missed_row_delay_max_ms_) report_late_row_(std::abs(row_ms - time_ms));
 }
 
 void row_lookups::check_update(bytes_view key, std::int64_t row_ms, bool is_deletion) {

@@ -21,7 +21,9 @@ class row_lookups {
   /// Until this call, the other functions report nothing.
   void watch_lookups(reporter of_late_row, reporter of_removed_row);
   /// For an inner join: a row is also late if it was written shortly after a record that found none.
-  void watch_misses() { watches_misses_ = true; }
+  void watch_misses() { missed_row_delay_max_ms_ = 60'000; }
+  /// For a join that doesn't wait for its table: a missed row is late if it was written before the record.
+  void watch_overtaken_rows() { missed_row_delay_max_ms_ = 0; }
   [[nodiscard]] bool is_watched() const { return !recent_.empty(); }
   /// Records are missing in the table's topic before one with this time, as after compaction.
   virtual void note_gap(std::int64_t time_ms, std::int64_t now_ms);
@@ -51,7 +53,8 @@ class row_lookups {
 
   void check_miss(std::int64_t time_ms, std::int64_t row_ms) const;
 
-  bool watches_misses_ = false;
+  /// A row that follows a miss by more than this is an ordinary new row.
+  std::int64_t missed_row_delay_max_ms_ = INT64_MIN;
   reporter report_late_row_;
   reporter report_removed_row_;
   /// By the hashes of the keys.

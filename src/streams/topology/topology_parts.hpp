@@ -132,6 +132,7 @@ struct global_store_spec {
   std::string store;
   std::string source;
   std::string fill;
+  bool has_inner_join = false;
 };
 
 /// Nodes that work on the same partitions: one task for each partition number.

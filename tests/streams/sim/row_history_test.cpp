@@ -195,6 +195,32 @@ TEST_F(RowHistory, AGlobalTableThatWasFilledOnceIsReportedOnlyForRowsAfterTheFir
   EXPECT_TRUE(app_.has_warned(uncertain_row));
 }
 
+class GlobalRows : public RowHistory {
+ protected:
+  /// The table gets the row of `a` after its order, although that row is older. The row of `b` is newer than its order.
+  void write_rows_after_orders() {
+    run();
+    const std::int64_t now_ms = cluster_.wall_ms();
+    cluster_.write("orders", {{"a", "a", now_ms}, {"b", "b", now_ms}});
+    cluster_.live(1s);
+    cluster_.write("rows", {{"a", "earlier", now_ms - 1}, {"b", "later", now_ms + 900}, {"c", "other", now_ms - 1}});
+    cluster_.live(30s);
+  }
+  global_table<text, text> rows_ = flow_.global_table<text, text>("rows", {.name = "prices", .in_memory = true});
+};
+
+TEST_F(GlobalRows, ThatFollowAMissOfAnInnerJoinAreReported) {
+  flow_.stream<text, text>("orders").join(rows_, own_value, std::plus<text>()).to("out");
+  write_rows_after_orders();
+  EXPECT_TRUE(app_.has_warned("prices got 2 records too late for a join"));
+}
+
+TEST_F(GlobalRows, ThatALeftJoinHasOvertakenAreReported) {
+  flow_.stream<text, text>("orders").left_join(rows_, own_value, describe_match).to("out");
+  write_rows_after_orders();
+  EXPECT_TRUE(app_.has_warned("prices got 1 record too late for a join"));
+}
+
 TEST_F(DeletedRow, OfAStoredJoinOfTablesIsStillFound) {
   cluster_.create("sellers", 1);
   cluster_.write("sellers", {{"k", "seller", past_ms_}});

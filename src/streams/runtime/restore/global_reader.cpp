@@ -139,6 +139,7 @@ rt::task<result<void>> global_reader::run() {
   rt::time_point next_confirmation = with_.home.now() + global_confirmation_interval;
   while (!stopping_.stop_requested()) {
     MOLDAU_CO_TRY(co_await read());
+    warn_of_late_rows();
     if (with_.home.now() < next_check) continue;
     if (with_.home.now() >= next_confirmation && global_state::needs_disk(with_.plan.parts())) {
       co_await confirm_ends();
@@ -152,6 +153,12 @@ rt::task<result<void>> global_reader::run() {
     next_check = with_.home.now() + global_upkeep_interval;
   }
   co_return state_.save();
+}
+
+void global_reader::warn_of_late_rows() {
+  for (const std::string& warning :
+       with_.late.take_warnings(with_.home.now(), /*has_watermarks=*/true, stopping_.stop_requested()))
+    with_.warn("{}", warning);
 }
 
 rt::task<void> global_reader::confirm_ends() {

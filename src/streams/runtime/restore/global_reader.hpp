@@ -40,6 +40,7 @@ class global_reader final : public global_stores, task_surroundings {
   rt::task<result<void>> assign_partitions();
   rt::task<result<void>> read();
   result<void> apply(const client::record_batch& batch);
+  void warn_of_late_rows();
   /// Notes which partitions have been read to their ends.
   rt::task<void> confirm_ends();
   /// Fails if a partition goes on before the records that were read: the stores would keep rows that it has lost.
@@ -54,6 +55,9 @@ class global_reader final : public global_stores, task_surroundings {
   on_error decide(const failed_record& record) override;
   [[nodiscard]] std::string dead_letter_topic() const override { return with_.options.dead_letter_topic; }
   void count_dropped(std::string_view, std::string_view) override { ++with_.counts.records.dropped; }
+  void count_late(std::string_view node, late_kind kind, std::int64_t lateness_ms) override {
+    with_.late.count(name_in_reports(with_.plan.parts(), node), kind, lateness_ms);
+  }
   [[nodiscard]] std::int64_t wall_clock_ms() const override { return with_.home.wall_ms(); }
 
   thread_services with_;

@@ -143,6 +143,15 @@ void task::watch_joined_tables() {
     if (committed_ms < 0) committed_ms = first_start_ms_;
     first_start_ms_ = committed_ms;
   }
+  for (const global_store_spec& global : parts_.globals) {
+    // Only the task that fills a global table has its store.
+    auto* const table = dynamic_cast<table_with_deletions*>(find_store(global.store));
+    if (table == nullptr) continue;
+    table->watch_lookups(reporter_of(global.store, late_kind::late_global_row),
+                         reporter_of(global.store, late_kind::later_row));
+    table->watch_overtaken_rows();
+    if (global.has_inner_join) table->watch_misses();
+  }
   for (const auto& node : nodes_) {
     for (const std::string& name : node->spec().stores) {
       auto* const table = dynamic_cast<row_lookups*>(find_store(name));

@@ -69,6 +69,13 @@ std::string describe_late_records(late_kind kind, const std::string& number, std
           "before its to(), which holds the rows back, or compute the table in this application. Otherwise give the "
           "table a history, and the join a grace period that covers the delay",
           number, lateness_ms);
+    case late_kind::late_global_row:
+      return fmt::format(
+          "got {} too late for a join: a record of the same key, up to {} ms apart, was joined without that change. "
+          "An inner join drops a record that finds no row. A join doesn't wait for a global table: read the topic "
+          "with table(), and call select_key() before the join. If rows may be written after their records, give each "
+          "record a key of its own, call to_table(), and join the two tables by the foreign key",
+          number, lateness_ms);
   }
   return {};
 }
