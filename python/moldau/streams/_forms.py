@@ -7,6 +7,8 @@ import sys
 from collections.abc import Callable, Mapping
 from typing import Any
 
+BOUNDED_DEQUE = "a deque would lose its maxlen in JSON: keep a list instead, and shorten it as in [*values, new][-10:]"
+
 
 def is_model(kind: Any) -> bool:
     """Of pydantic 2, which this package doesn't import."""

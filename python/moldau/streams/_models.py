@@ -9,7 +9,7 @@ from typing import Any
 
 from .. import _native
 from . import _support  # noqa: F401 (the native module needs it)
-from ._forms import input_name, is_model, lost_members, members_of, rebuild, refuse_loss
+from ._forms import BOUNDED_DEQUE, input_name, is_model, lost_members, members_of, rebuild, refuse_loss
 from ._numbers import JsonNumber, exact, from_numpy, is_float
 
 # As `Kind.JSON`.
@@ -103,6 +103,8 @@ def stored_form(model: Any, read: Any, keeps_unset: bool) -> Any:
     before, after = _state_of(model), _state_of(read(plain))
     # Lists treat a NaN as equal to itself.
     if changed := [name for name in before if [after.get(name)] != [before[name]]]:
+        if isinstance(getattr(model, changed[0], None), deque) and getattr(model, changed[0]).maxlen is not None:
+            raise TypeError(BOUNDED_DEQUE)
         raise TypeError(f"{type(model).__name__}.{changed[0]} wouldn't come back from JSON unchanged: it is private, "
-                        "excluded, secret or a bounded deque, or a validator changes it at every read")
+                        "excluded or secret, or a validator changes it at every read")
     return plain

@@ -21,7 +21,8 @@ _OUTCOMES: tuple[PutOutcome, ...] = ("latest", "out_of_order", "too_old")
 def encode_key(formats: Formats, key: object) -> bytes:
     data = formats.key.encode(key)
     if data is None:
-        raise ValueError("a store's key can't be None")
+        raise ValueError("a store's key can't be None. If the records have no key, give them one with select_key, and call "
+                         "repartition() before the processor")
     return data
 
 

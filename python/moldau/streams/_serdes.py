@@ -11,6 +11,7 @@ import logging
 import math
 import types
 import typing
+from collections import deque
 from collections.abc import Callable
 from decimal import Decimal
 from typing import Any, Union
@@ -21,7 +22,7 @@ from ._annotations import is_annotation, is_hashable
 from ._dataclasses import (Convert, Converter, Converters, converter_of, has_changing_defaults, plain_form, tuple_restorer,
                            type_members)
 from ._dropped_members import DroppedMembers
-from ._forms import is_model, is_named_tuple, with_missing_members
+from ._forms import BOUNDED_DEQUE, is_model, is_named_tuple, with_missing_members
 from ._numbers import from_numpy
 
 
@@ -39,6 +40,8 @@ class Kind(enum.IntEnum):
 def _refuse_other_type(value: object) -> Any:
     if (number := from_numpy(value)) is not value:
         return number
+    if isinstance(value, deque) and value.maxlen is not None:
+        raise TypeError(BOUNDED_DEQUE)
     name = type(value).__name__
     example = f"{name}[str]" if name in ("set", "frozenset", "Counter", "deque") else name
     if name in ("defaultdict", "OrderedDict"):
@@ -308,11 +311,24 @@ def first_serde(first: object, serde: Serde) -> Serde:
     return Custom(lambda _: copy.deepcopy(original), lambda _: b"")
 
 
+def _warn_of_members_without_annotation(kind: type) -> None:
+    """Names in capitals are taken for constants."""
+    if not dataclasses.is_dataclass(kind):
+        return
+    for name, default in vars(kind).items():
+        is_value = default is None or isinstance(default, (int, float, Decimal, str, list, dict))
+        if is_value and name.islower() and not name.startswith("_") and name not in kind.__dataclass_fields__:
+            logging.getLogger("moldau.streams").warning(
+                "state doesn't keep %s.%s, because it has no type annotation and so is no field of the dataclass",
+                kind.__name__, name)
+
+
 def aggregate_serde(first: object, given: SerdeLike, default: Serde, refuses_subclasses: bool) -> Serde:
     """The serde that gives an aggregate back with the types of its first value."""
     if given is None and isinstance(default, Json) and isinstance(first, (type, types.FunctionType)):
         raise TypeError(f"the first aggregate is a value, such as 0 or Totals(), not {first!r}: each key gets a copy of it")
     kind: type = Decimal if isinstance(first, Decimal) else type(first)
+    _warn_of_members_without_annotation(kind)
     implies_serde = _implies_serde(kind, default) or _implies_enum(kind, default, refuses_subclasses)
     if given is None and (kind is Decimal or implies_serde):
         return _json_of(kind)._lossless(refuses_subclasses)

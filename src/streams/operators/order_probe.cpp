@@ -1,13 +1,17 @@
 #include "streams/operators/order_probe.hpp"
 
+#include "streams/operators/producer_jitter.hpp"
 #include "streams/runtime/task/failures.hpp"
 
 namespace moldau::streams {
 
-bool order_probe::may_depend_on_order(const void* aggregate, const untyped_record& late) {
+bool order_probe::is_probing() const {
   constexpr int probes_max = 100;
-  if (depends_on_order_ == true || previous_->get() == nullptr || probes_ == probes_max)
-    return depends_on_order_.value_or(true);
+  return depends_on_order_ != true && probes_ < probes_max;
+}
+
+bool order_probe::may_depend_on_order(const void* aggregate, const untyped_record& late) {
+  if (!is_probing() || previous_->get() == nullptr) return depends_on_order_.value_or(true);
   ++probes_;
   untyped_record other = late;
   other.value = previous_->get();
@@ -33,6 +37,18 @@ std::string order_probe::add_to_copy(const std::string& aggregate, const untyped
   read_stored(*copy_, as_bytes(aggregate));
   how_.add(*copy_, in);
   return std::string(as_text(bytes_.write(copy_->get()).value()));
+}
+
+void window_order_check::init(context& node, const aggregation& how, const serde_ptr& values) {
+  node_ = &as_operator_context(node);
+  if (values && node_->reports_later_aggregates()) probe_.emplace(how, values);
+}
+
+void window_order_check::check_existing(const void* aggregate, std::int64_t latest_ms, const untyped_record& in) {
+  const std::int64_t lead_ms = latest_ms - in.timestamp_ms;
+  if (lead_ms <= producer_jitter_ms || in.value == nullptr) return;
+  is_checked_ = true;
+  if (probe_->may_depend_on_order(aggregate, in)) node_->note_later_aggregate(lead_ms);
 }
 
 }  // namespace moldau::streams

@@ -5,6 +5,7 @@
 #include <string>
 
 #include "moldau/streams/steps.hpp"
+#include "streams/operators/operator_time.hpp"
 #include "streams/operators/typed_rows.hpp"
 
 namespace moldau::streams {
@@ -18,11 +19,14 @@ class order_probe {
   order_probe(const aggregation& how, const serde_ptr& values)
       : how_(how), previous_(values->make_value()), copy_(how.value->make_value()), bytes_(how.value) {}
 
-  void remember(const untyped_record& in) { previous_->assign(in.value); }
+  void remember(const untyped_record& in) {
+    if (is_probing()) previous_->assign(in.value);
+  }
   /// Before `late` is added to the aggregate. True also as long as that is unknown.
   [[nodiscard]] bool may_depend_on_order(const void* aggregate, const untyped_record& late);
 
  private:
+  [[nodiscard]] bool is_probing() const;
   [[nodiscard]] std::string add_to_copy(const std::string& aggregate, const untyped_record& in);
 
   const aggregation& how_;
@@ -31,6 +35,28 @@ class order_probe {
   value_writer bytes_;
   int probes_ = 0;
   std::optional<bool> depends_on_order_;
+};
+
+/// Reports the records that a window's aggregate gets after a later one, if that may matter to its result.
+class window_order_check {
+ public:
+  /// It reports nothing without `values`, the serde of the aggregate's input. The references must outlive this object.
+  void init(context& node, const aggregation& how, const serde_ptr& values);
+  /// Before the record is added to one of its windows. `aggregate` is null for a new window.
+  void check(const void* aggregate, std::int64_t latest_ms, const untyped_record& in) {
+    if (probe_ && aggregate != nullptr && !is_checked_) check_existing(aggregate, latest_ms, in);
+  }
+  void end_record(const untyped_record& in) {
+    is_checked_ = false;
+    if (probe_) probe_->remember(in);
+  }
+
+ private:
+  void check_existing(const void* aggregate, std::int64_t latest_ms, const untyped_record& in);
+
+  operator_context* node_ = nullptr;
+  std::optional<order_probe> probe_;
+  bool is_checked_ = false;
 };
 
 }  // namespace moldau::streams

@@ -24,6 +24,7 @@ class session_aggregator final : public processor {
 
   void init() override {
     rows_ = &here().store<session_store>(state_.store);
+    order_.init(here(), what_.how, state_.probed_values);
     clock_.init(here(), state_, 0, open_ms_);
     if (what_.emits_on_close) closer_.emplace(what_, state_.store).load(*rows_, clock_.open_end_ms());
     close_at_watermarks(here(), clock_, closer_);
@@ -55,6 +56,8 @@ class session_aggregator final : public processor {
       what_.merge(*aggregate_, other_->get());
     }
     if (end_ms < closed_ms) return as_operator_context(here()).drop_late("its session has closed");
+    if (!found_.empty()) order_.check(aggregate_->get(), end_ms, in);
+    order_.end_record(in);
     // Before anything is removed: the function or the serde may refuse the record.
     what_.how.add(*aggregate_, in);
     const std::optional<bytes_view> value = value_.write(aggregate_->get());
@@ -106,6 +109,7 @@ class session_aggregator final : public processor {
   std::unique_ptr<any_value> other_;
   std::unique_ptr<any_value> result_key_;
   std::vector<found_session> found_;
+  window_order_check order_;
   window_clock clock_;
   std::optional<window_closer> closer_;
 };

@@ -21,7 +21,7 @@ class sliding_aggregator final : public window_aggregator {
     watch_closing(difference_ms_, grace_ms_);
   }
 
-  void process(const untyped_record& in) override {
+  void add_record(const untyped_record& in) override {
     if (in.key == nullptr || in.value == nullptr) return here().drop("its key or value is null");
     closed_ms_ = advance_time(in, add_saturated(difference_ms_, 1));
     if (in.timestamp_ms + difference_ms_ < closed_ms_)

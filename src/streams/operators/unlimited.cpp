@@ -15,7 +15,7 @@ class unlimited_aggregator final : public window_aggregator {
   unlimited_aggregator(const windowed_aggregation& what, std::int64_t start_ms, const windowed_state& state)
       : window_aggregator(what, state), start_ms_(start_ms) {}
 
-  void process(const untyped_record& in) override {
+  void add_record(const untyped_record& in) override {
     if (in.key == nullptr) return here().drop("its key is null");
     if (in.timestamp_ms < start_ms_) return here().drop("its time is before the start of the window");
     update_stored(in, *key_.write(in.key), start_ms_, unlimited_ms);

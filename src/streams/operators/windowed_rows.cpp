@@ -151,6 +151,12 @@ window_aggregator::window_aggregator(const windowed_aggregation& what, const win
 
 void window_aggregator::init() {
   rows_ = &here().store<window_store>(state_.store);
+  order_.init(here(), what_.how, state_.probed_values);
+}
+
+void window_aggregator::process(const untyped_record& in) {
+  add_record(in);
+  order_.end_record(in);
 }
 
 void window_aggregator::watch_closing(std::int64_t size_ms, std::int64_t wait_ms) {
@@ -175,6 +181,7 @@ void window_aggregator::update(const untyped_record& in, bytes_view key, std::in
     old_->assign(is_new_window ? nullptr : aggregate_->get());
     out.old_value = old_->get();
   }
+  order_.check(aggregate_->get(), stored_ms, in);
   if (aggregate_->get() != nullptr) {
     out.timestamp_ms = std::max(in.timestamp_ms, stored_ms);
   } else if (what_.how.begin) {
@@ -225,6 +232,7 @@ table_position aggregate_windows(const flow_position& from, std::string_view kin
   add_window_store(in, store, plan, retention_ms, input_delay_ms, options);
   const auto state =
       std::make_shared<windowed_state>(windowed_state{.store = store, .has_final_sessions = input_delay_ms > 0});
+  if (in.parts().is_exactly_once_by_default) state->probed_values = gathered.value;
   in.add_processor(node, [what, state, make = plan.make_processor] { return make(what, *state); }, {gathered.node},
                    {store});
   return windowed_table_at(from.in, node, what, plan, state, {store});

@@ -8,6 +8,7 @@
 
 #include "moldau/streams/windows.hpp"
 #include "streams/operators/operator_time.hpp"
+#include "streams/operators/order_probe.hpp"
 #include "streams/operators/typed_rows.hpp"
 #include "streams/operators/window_closer.hpp"
 #include "streams/topology/topology_parts.hpp"
@@ -26,6 +27,8 @@ struct windowed_state {
   std::int64_t extra_retention_ms = 0;
   /// As in `windowed_aggregation`.
   bool has_time_per_input = false;
+  /// As in `table_state`.
+  serde_ptr probed_values = {};
 };
 
 /// Decides which windows have closed, by the highest timestamp that the operator has seen. A window stays open or
@@ -68,8 +71,10 @@ class window_aggregator : public processor {
   window_aggregator(const windowed_aggregation& what, const windowed_state& state);
 
   void init() override;
+  void process(const untyped_record& in) final;
 
  protected:
+  virtual void add_record(const untyped_record& in) = 0;
   /// For `init`: starts the clock for windows of this size, which are closed once `end < time - wait_ms`.
   void watch_closing(std::int64_t size_ms, std::int64_t wait_ms);
   /// Moves this node's time up to the record's, emits the results that are due, and returns the lowest end of an open
@@ -100,6 +105,7 @@ class window_aggregator : public processor {
   window_clock clock_;
   std::optional<window_closer> closer_;
   stored_value stored_;
+  window_order_check order_;
 };
 
 /// The store and the processors of one kind of windows.

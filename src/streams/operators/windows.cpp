@@ -23,7 +23,7 @@ class time_window_aggregator final : public window_aggregator {
     watch_closing(windows_.size_ms, windows_.grace_ms - 1);
   }
 
-  void process(const untyped_record& in) override {
+  void add_record(const untyped_record& in) override {
     if (in.key == nullptr) return here().drop("its key is null");
     const std::int64_t open_end_ms = advance_time(in, windows_.size_ms);
     const std::int64_t advance = windows_.advance_ms;

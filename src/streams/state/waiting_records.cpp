@@ -9,7 +9,7 @@
 #include "base/assert.hpp"
 #include "streams/state/big_endian.hpp"
 
-/// A row's key is the place: two int64. Its value has the record's offset (int64), and then its topic, key, value and
+/// A row's key is the place: four int64. Its value has the record's offset (int64), and then its topic, key, value and
 /// each header's name and value. Each of those begins with its size (int32), which is -1 for null.
 namespace moldau::streams {
 namespace {
@@ -35,16 +35,17 @@ std::optional<bytes_view> take_waiting_field(bytes_view& from) {
 }
 
 waiting_records::place place_of_row(bytes_view key) {
-  MOLDAU_ASSERT(key.size() == 2 * sizeof(std::int64_t));
-  return {.time_ms = number_at<std::int64_t>(key, 0), .number = number_at<std::int64_t>(key, sizeof(std::int64_t))};
+  MOLDAU_ASSERT(key.size() == 4 * sizeof(std::int64_t));
+  const auto part = [&](std::size_t index) { return number_at<std::int64_t>(key, index * sizeof(std::int64_t)); };
+  return {.time_ms = part(0), .written = {.time_ms = part(1), .rank = part(2)}, .number = part(3)};
 }
 
 }  // namespace
 
 bytes_view waiting_records::key_of(place at) {
   key_.clear();
-  append_number(key_, at.time_ms);
-  append_number(key_, at.number);
+  for (const std::int64_t part : {at.time_ms, at.written.time_ms, at.written.rank, at.number})
+    append_number(key_, part);
   return key_;
 }
 
@@ -74,7 +75,9 @@ bool waiting_records::is_first_full() const {
 
 void waiting_records::load_first_rows() {
   has_later_rows_ = false;
-  const place from{.time_ms = std::max<std::int64_t>(last_taken_.time_ms, 0), .number = last_taken_.number + 1};
+  const place from{.time_ms = std::max<std::int64_t>(last_taken_.time_ms, 0),
+                   .written = last_taken_.written,
+                   .number = last_taken_.number + 1};
   parts_.rows.walk(key_of(from), {}, [&](bytes_view key, bytes_view value, std::int64_t) {
     has_later_rows_ = is_first_full();
     if (has_later_rows_) return false;
@@ -85,7 +88,8 @@ void waiting_records::load_first_rows() {
 }
 
 void waiting_records::add(place at, std::string_view topic, const record_view& record) {
-  MOLDAU_ASSERT(at > last_taken_ && at.time_ms >= 0 && at.number >= 0);
+  MOLDAU_ASSERT(at > last_taken_ && at.time_ms >= 0 && at.written.time_ms >= 0 && at.written.rank >= 0 &&
+                at.number >= 0);
   value_.clear();
   append_number(value_, record.offset.value());
   append_waiting_field(value_, as_bytes(topic));

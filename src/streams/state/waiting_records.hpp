@@ -14,13 +14,24 @@
 
 namespace moldau::streams {
 
+/// The order in which the users' topics got two records. Both parts are 0 or more.
+struct written_order {
+  /// The Kafka timestamp.
+  std::int64_t time_ms = 0;
+  /// It grows with the offset in a partition.
+  std::int64_t rank = 0;
+
+  friend auto operator<=>(const written_order&, const written_order&) = default;
+};
+
 /// Records that wait for a watermark, in the order of their time. They are rows like those of any store, so they have
 /// a changelog and count against the memory budget. Only the first few are also kept outside of the rows.
 class waiting_records final : public state_store {
  public:
-  /// A record's place in the order. The number decides between records with one time.
+  /// A record's place in the order. The later members decide between records with one time.
   struct place {
     std::int64_t time_ms = -1;
+    written_order written = {};
     std::int64_t number = -1;
 
     friend auto operator<=>(const place&, const place&) = default;
@@ -46,6 +57,8 @@ class waiting_records final : public state_store {
   [[nodiscard]] std::int64_t size() const { return size_; }
   /// `INT64_MAX` if no record waits.
   [[nodiscard]] std::int64_t first_ms() const { return is_empty() ? INT64_MAX : first_.begin()->first.time_ms; }
+  /// A record must wait.
+  [[nodiscard]] const place& first() const { return first_.begin()->first; }
   /// Of all records that have waited since the start; -1 if none has.
   [[nodiscard]] std::int64_t highest_ms() const { return highest_ms_; }
   /// The record's row stays until `erase`.

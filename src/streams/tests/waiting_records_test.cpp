@@ -31,8 +31,10 @@ TEST_F(WaitingRecords, LeaveInTheOrderOfTimeAcrossRestarts) {
     if (random() % 1'000 == 0) restart(records_->last_taken());
     // The store grows far beyond the rows that it keeps at hand, and shrinks again.
     if (number < 6'000 && (expected.empty() || random() % 3 > 0)) {
-      const waiting_records::place at{records_->last_taken().time_ms + 1 + static_cast<std::int64_t>(random() % 500),
-                                      number};
+      const waiting_records::place at{
+          records_->last_taken().time_ms + 1 + static_cast<std::int64_t>(random() % 500),
+          {static_cast<std::int64_t>(random() % 2), static_cast<std::int64_t>(random() % 2)},
+          number};
       expected[at] = std::to_string(number) + std::string(random() % 100 == 0 ? 70'000 : 0, 'x');
       records_->add(at, "in", {.value = as_bytes(expected[at])});
       continue;
@@ -51,7 +53,7 @@ TEST_F(WaitingRecords, LeaveInTheOrderOfTimeAcrossRestarts) {
 TEST_F(WaitingRecords, KeepNullsHeadersAndOrigin) {
   const std::vector<header_view> headers{{.key = "a", .value = {}}, {.key = "", .value = as_bytes("b")}};
   restart({});
-  records_->add({7, 0}, "in", {.offset = offset(3), .value = bytes_view(), .headers = headers});
+  records_->add({7, {}, 0}, "in", {.offset = offset(3), .value = bytes_view(), .headers = headers});
   restart({});
   const waiting_records::taken_record taken = records_->take_first();
   EXPECT_EQ(taken.topic, "in");

@@ -79,6 +79,7 @@ class order_planner {
       const node_spec& node = parts_.at(name);
       if (node.kind == node_kind::sink && !parts_.is_internal(node.sink.topic)) plan_output(node);
     }
+    for (const auto& [source, writers] : writers_) plan_equal_times(parts_.at(source));
   }
 
  private:
@@ -219,6 +220,20 @@ class order_planner {
     const auto has_state = [](const node_spec* each) { return !each->stores.empty(); };
     if (sources.size() != 1 || !is_internal(*sources.begin()) || std::ranges::any_of(before, has_state)) return;
     if (!has_unwanted_delay(sink)) order_sources(sources);
+  }
+
+  /// The results of aggregates, tables and joins of streams may have the time of an earlier record, and must stay in
+  /// the order in which they were computed.
+  void plan_equal_times(node_spec& source) {
+    const auto keeps_times = [](const node_spec* each) {
+      return !delays_results(each) && (each->stores.empty() || !each->joined_table.empty() || each->is_user_processor);
+    };
+    const std::set<const node_spec*> upstream = upstream_of(parts_, source);
+    if (source.order.waiting_store.empty() || !std::ranges::all_of(upstream, keeps_times)) return;
+    source.order.keeps_written_order = true;
+    for (const node_spec* each : upstream) {
+      if (each->kind == node_kind::sink) parts_.at(each->name).order.keeps_written_order = true;
+    }
   }
 
   /// The node that forwards the updates of this store.

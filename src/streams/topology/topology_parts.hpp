@@ -61,6 +61,9 @@ struct node_order {
   bool reports_disorder = false;
   /// Of a join with a table: a row that is later than its record is no result that the program has asked for.
   bool reports_later_rows = false;
+  /// Of a sorted source, and of the sinks before it: records with equal times keep the order in which they were
+  /// written.
+  bool keeps_written_order = false;
 };
 
 /// A node of the graph, before any task makes it.

@@ -9,6 +9,7 @@ import statistics
 import subprocess
 import sys
 import unittest
+from collections import deque
 from dataclasses import dataclass
 from datetime import timedelta
 from decimal import Decimal
@@ -130,6 +131,24 @@ class Messages(unittest.TestCase):
     def test_a_sum_names_its_null_field_and_a_remedy(self):
         with self.assertRaisesRegex(ms.StreamsError, "in the field amount.*Filter.*OnError.SKIP"):
             run(lambda flow, s: s.group_by_key().sum("amount").to_stream(), [{"amount": None}])
+
+    def test_a_bounded_deque_gets_a_remedy(self):
+        def step(flow, stream):
+            return stream.map_with_state(deque(maxlen=2), lambda last, v: (last, v), "last")
+
+        with self.assertRaisesRegex(Exception, "keep a list instead"):
+            run(step, [1])
+
+    def test_a_member_without_an_annotation_is_named(self):
+        @dataclass
+        class Totals:
+            count: int = 0
+            total = 0
+            LIMIT = 5
+
+        with self.assertLogs("moldau.streams") as logs:
+            ms.Builder(edition=2027).stream("in").group_by_key().aggregate(Totals(), lambda totals, v: totals, "totals")
+        self.assertRegex("".join(logs.output), r"^[^.]*\.streams:state doesn't keep Totals.total,[^.]*$")
 
     def test_repartition_takes_its_partitions_by_position(self):
         self.assertEqual(run(lambda flow, s: s.repartition("orders", 4), [1]), [1])

@@ -27,6 +27,8 @@ class Page(unittest.TestCase):
             driver.send("payments", "anna", names["Payment"]("anna", names["Decimal"]("1.5")))
         self.assertEqual(driver.table("accounts"), {"anna": names["Account"](2, 3)})
         self.assertEqual(len(driver.take("first-payments")), 1)
+        driver.send("sales", None, {"created_at": "2026-07-01T22:30:00+00:00", "amount": 5})
+        self.assertEqual(driver.table("daily-revenue"), {"2026-07-02": 5})
 
 
 class OnMoldau(WithFolder):

@@ -230,6 +230,21 @@ TEST_F(DeletedRow, OfAStoredJoinOfTablesIsStillFound) {
   EXPECT_FALSE(app_.has_warned(uncertain_row));
 }
 
+TEST_F(RowHistory, EveryWindowWithALastValueReportsAnOlderRecordOfAKey) {
+  const auto orders = flow_.stream<text, text>("orders").group_by_key();
+  const auto last = [](const text&, const text& order) { return order; };
+  const auto add = [](std::int64_t& sum, const text& order) { sum += std::stoi(order); };
+  static_cast<void>(orders.windowed(hopping(1h, 10min).grace(1min)).reduce(last, {.name = "hopping"}));
+  static_cast<void>(orders.windowed(sliding(1h).grace(1min)).reduce(last, {.name = "sliding"}));
+  static_cast<void>(orders.windowed(sessions(1min).grace(1min)).reduce(last, {.name = "sessions"}));
+  static_cast<void>(orders.windowed(hopping(1h, 10min).grace(1min)).aggregate(std::int64_t{0}, add, {.name = "sum"}));
+  cluster_.write("orders", {{"a", "1", past_ms_ + 3'000}, {"a", "2", past_ms_}});
+  run();
+  for (const text store : {"hopping", "sliding", "sessions"})
+    EXPECT_TRUE(app_.has_warned(store + " processed 1 record after a later one of the same key")) << store;
+  EXPECT_FALSE(app_.has_warned("sum processed"));
+}
+
 TEST_F(RowHistory, EveryStepWithALastValueReportsAnOlderRecordOfAKey) {
   class idle_processor final : public record_processor<text, text> {
     void on_record(const record<text, text>&) override {}
@@ -377,6 +392,33 @@ TEST_P(EveryTable, AnInnerJoinReportsARowThatFollowsItsRecord) {
   EXPECT_TRUE(app_.has_warned("prices got 1 record too late for a join"));
   EXPECT_EQ(app_.has_warned("prices got 1 record (2 since the start) too late for a join"), !gets_later_row);
   EXPECT_FALSE(app_.has_warned("3 since the start"));
+}
+
+TEST_F(RowHistory, AJoinWithAnEmptyTopicRestartsWithoutAWarning) {
+  flow_.stream<text, text>("orders")
+      .left_join(flow_.stream<text, text>("rows"), describe_match, within(1s).grace(1s), {.store = "pairs"})
+      .to("out");
+  for (const text order : {"", "1", "2"}) {
+    if (!order.empty()) cluster_.write("orders", {{"a", order}});
+    run();
+    ASSERT_EQ(cluster_.close(app_), "");
+  }
+  EXPECT_FALSE(app_.has_warned("lacks the records"));
+}
+
+TEST_F(RowHistory, AnAddedPartitionReportsTheRecordsThatItSkips) {
+  cluster_.create("wide", 3);
+  flow_.stream<text, text>("wide", {.offset_reset = client::offset_reset::latest}).to("out");
+  for (std::int32_t i = 0; i < 3; ++i) cluster_.send("wide", {"a", "old"}, partition_id(i));
+  cluster_.flush();
+  run();
+  ASSERT_EQ(cluster_.close(app_), "");
+  EXPECT_FALSE(app_.has_warned("skips"));
+  cluster_.get(cluster_.admin().create_partitions({{"wide", {.total = 4}}}));
+  cluster_.send("wide", {"a", "new"}, partition_id(3));
+  cluster_.flush();
+  run();
+  EXPECT_TRUE(app_.has_warned("wide-3 has no committed offset, so the application skips its first 1 offsets"));
 }
 
 TEST_F(RowHistory, AJoinOfTablesFindsARowThatFollowsItsRecord) {

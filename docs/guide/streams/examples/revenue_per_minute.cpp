@@ -22,9 +22,8 @@ ms::builder revenue_per_minute() {
   ms::builder flow({.edition = 2027});
   const auto payments = flow.stream<std::string, std::int64_t>("payments");
   flow.stream<std::string, std::string>("sold")
-      .join(
-          payments, [](const std::string& product, std::int64_t cents) { return sale{product, cents}; },
-          ms::within(10min).grace(1min))
+      .join(payments, [](const std::string& product, std::int64_t cents) { return sale{product, cents}; },
+            ms::within(10min).grace(1min), {.step = "paid", .store = "paid"})
       .map([](const sale& s) { return std::pair(s.product, s.cents); })
       .group_by_key()
       .windowed(ms::tumbling(1min).grace(1min))

@@ -54,9 +54,16 @@ std::optional<std::string> find_read_input(const application_plan& plan, const s
 /// The internal topics that the last version of the program didn't write. Their commits are of a version before it.
 std::set<std::string> find_unwritten_topics(const application_plan& plan,
                                             const std::map<topic_partition, client::committed_offset>& commits) {
+  std::set<std::string> committed_topics;
+  for (const auto& [partition, commit] : commits) committed_topics.insert(partition.topic);
   std::set<std::string> out;
   for (const auto& [topic, input] : plan.inputs) {
     if (plan.parts().is_internal(input.topic)) out.insert(topic);
+  }
+  // The writer of a copy commits nothing until the copied topic has a record.
+  for (const auto& [topic, copy] : plan.parts().input_copies) {
+    const std::string name = plan.topic_in_cluster(copy);
+    if (!committed_topics.contains(topic) && committed_topics.contains(name)) out.erase(name);
   }
   for (const auto& [partition, commit] : commits) {
     const store_formats formats = read_offset_metadata(commit.metadata).formats;

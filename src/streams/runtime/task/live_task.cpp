@@ -5,8 +5,10 @@
 #include <algorithm>
 
 #include "base/assert.hpp"
+#include "streams/runtime/checks/processor_keys.hpp"
 #include "streams/runtime/checks/store_formats.hpp"
 #include "streams/runtime/task/failures.hpp"
+#include "streams/runtime/task/written_time.hpp"
 #include "streams/runtime/topics/abandoned_topics.hpp"
 #include "streams/state/big_endian.hpp"
 #include "streams/state/saturated.hpp"
@@ -17,6 +19,10 @@ namespace {
 
 /// In a backlog, the watermarks move this often, so that the stores can expire their rows.
 constexpr std::uint64_t records_per_watermark = 4'096;
+
+/// A backlog could fill the stores beyond the limit of `warn_of_shared_processor_keys` before the first interval ends.
+constexpr std::uint64_t first_checked_records = 256;
+constexpr std::chrono::seconds processor_key_check_interval{5};
 
 /// The brokers' default of `message.timestamp.after.max.ms`, so they take the results of every accepted record.
 constexpr std::int64_t future_time_max_ms = 3'600'000;
@@ -245,7 +251,11 @@ task_queue* live_task::choose_queue() {
       queue.empty_since.reset();
       if (order_ && order_->must_wait(queue)) continue;
       const std::int64_t time = queue.head_time_ms(*core_);
-      if (oldest == nullptr || time < oldest_ms) {
+      const bool is_written_first = oldest != nullptr && time == oldest_ms &&
+                                    with_.plan.parts().is_exactly_once_by_default &&
+                                    written_order_of(*head, partition.partition).time_ms <
+                                        written_order_of(*oldest->head(), partition.partition).time_ms;
+      if (oldest == nullptr || time < oldest_ms || is_written_first) {
         oldest = &queue;
         oldest_ms = time;
       }
@@ -295,6 +305,13 @@ void live_task::finish_record() {
   late_node_ = {};
   core_->punctuate(/*has_timer_clocks=*/false);
   if (watermarks_ && ++processed_ % records_per_watermark == 0) watermarks_->update();
+  if (processed_ == first_checked_records) check_processor_keys();
+}
+
+void live_task::check_processor_keys() {
+  const bool has_news = std::exchange(checked_records_, processed_) != processed_;
+  if (has_news && with_.plan.parts().is_exactly_once_by_default && has_sibling_tasks() && !failure())
+    warn_of_shared_processor_keys(with_, id(), rows_);
 }
 
 bool live_task::process_next() {
@@ -388,6 +405,10 @@ void live_task::tick(rt::time_point now) {
   order_->note_ended_snapshots();
   if (has_no_due_record()) watermarks_->note_caught_up();
   if (!is_due) return;
+  if (now >= next_key_check_) {
+    next_key_check_ = now + processor_key_check_interval;
+    check_processor_keys();
+  }
   follow_watermarks();
   if (has_timer_clocks) order_->update_timer_clocks(/*is_sample=*/true);
   send_watermarks();

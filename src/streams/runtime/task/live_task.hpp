@@ -192,6 +192,7 @@ class live_task final : task_surroundings {
   [[nodiscard]] std::string metadata_of(const task_queue& queue) const;
   [[nodiscard]] std::map<std::string, store_checkpoint> checkpoints_on_disk() const;
   void fail_storage(const error& why);
+  void check_processor_keys();
   void check_storage(const result<void>& outcome);
 
   thread_services& with_;
@@ -216,6 +217,9 @@ class live_task final : task_surroundings {
   std::optional<error> refusal_;
   /// Counted only with watermarks.
   std::uint64_t processed_ = 0;
+  /// `processed_` at the last `check_processor_keys`.
+  std::uint64_t checked_records_ = 0;
+  rt::time_point next_key_check_{};
   bool has_earlier_run_ = false;
   bool was_reset_ = false;
   /// The nodes that have warned of a dropped record.

@@ -186,7 +186,7 @@ void task::keep_replaced_rows(const std::string& name, std::unique_ptr<state_sto
                                    .highest_ms = stream_time_ms_,
                                    .report = reporter_of(name, late_kind::later_row)};
     if (is_joined_by_written_time(parts_, name))
-      history.written_ms = [this] { return record_ != nullptr ? written_time_ms(*record_) : -1; };
+      history.written_ms = [this] { return record_ != nullptr ? written_order_of(*record_, partition_).time_ms : -1; };
     table->limit_later_rows(std::move(history));
   }
   store = std::move(table);
@@ -413,6 +413,14 @@ const node_spec* task::find_node_with_overdue_results(std::int64_t before_ms) co
     const node_watermark& own = watermarks_.of(node->spec().name);
     if (own.own_hold == nullptr || !*own.own_hold || own.is_batch || !own.in.is_idle) continue;
     if (add_saturated(own.in.reached_ms, node->spec().result_delay_ms) < before_ms) return &node->spec();
+  }
+  return nullptr;
+}
+
+const node_spec* task::find_node_with_overdue_timer(std::int64_t before_ms) const {
+  for (const auto& node : nodes_) {
+    const node_watermark& own = watermarks_.of(node->spec().name);
+    if (node->spec().is_user_processor && own.in.is_idle && own.next_timer_ms < before_ms) return &node->spec();
   }
   return nullptr;
 }

@@ -174,6 +174,8 @@ class task {
   [[nodiscard]] const node_spec* find_node_behind_idle_results() const;
   /// A node that holds results which were due before this time of the wall clock, while its input is idle; or null.
   [[nodiscard]] const node_spec* find_node_with_overdue_results(std::int64_t before_ms) const;
+  /// A processor with an idle input, whose next timer in the stream's time is before this time; null if there is none.
+  [[nodiscard]] const node_spec* find_node_with_overdue_timer(std::int64_t before_ms) const;
   /// No store's clock has passed this.
   [[nodiscard]] std::int64_t store_limit_ms() const {
     return std::min(watermarks_.lowest_store_limit_ms(), due_from_ms());

@@ -337,8 +337,18 @@ bool task::sink_node::can_copy_values() const {
 }
 
 void task::sink_node::add_written_time(client::outgoing_record& to) {
+  const std::int64_t time_ms = to.timestamp_ms.value_or(0);
+  const bool has_origin = task_.record_ != nullptr && task_.record_->offset != no_offset;
+  const written_order own = has_origin ? written_order_of(*task_.record_, task_.partition_)
+                                       : written_order{.time_ms = std::max<std::int64_t>(time_ms, 0)};
+  // Records with one time keep the order of the user's partition, and that of a processor's results. An internal topic
+  // mixes the records of several writers, whose headers have their order.
+  const bool keeps_own_order = follows_processor_ || !has_origin || !has_written_time(*task_.record_);
+  const bool has_same_time = std::exchange(last_time_ms_, time_ms) == time_ms;
+  last_written_ = keeps_own_order && has_same_time ? std::max(last_written_, own) : own;
   written_time_.clear();
-  append_number(written_time_, written_time_ms(*task_.record_));
+  append_number(written_time_, last_written_.time_ms);
+  append_number(written_time_, last_written_.rank);
   headers_.assign(to.headers.begin(), to.headers.end());
   headers_.push_back({.key = written_time_header, .value = bytes_view(written_time_)});
   to.headers = headers_;
@@ -354,7 +364,7 @@ result<void> task::sink_node::send(const untyped_record& in) {
   } else {
     MOLDAU_TRY_ASSIGN(out.value, write(spec.value, in.value, value_));
   }
-  if (passes_written_time_ && task_.record_ != nullptr) add_written_time(out);
+  if (passes_written_time_) add_written_time(out);
   if (spec.form == value_form::change) {
     change_.clear();
     MOLDAU_TRY_ASSIGN(const std::optional<bytes_view> old_value, write(spec.value, in.old_value, old_value_));

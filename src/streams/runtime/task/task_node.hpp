@@ -7,6 +7,7 @@
 #include "streams/runtime/task/task.hpp"
 #include "streams/runtime/task/written_time.hpp"
 #include "streams/topology/serde_topics.hpp"
+#include "streams/topology/time_flow.hpp"
 
 namespace moldau::streams {
 
@@ -186,8 +187,12 @@ class task::sink_node final : public task_node {
       as_context_serde(spec_.sink.key) != nullptr || as_context_serde(spec_.sink.value) != nullptr;
   const bool copies_values_ = can_copy_values();
   const bool passes_written_time_ = passes_written_time(task_.parts_, spec_);
+  const bool follows_processor_ = std::ranges::any_of(ancestors_of(task_.parts_, spec_), &node_spec::is_user_processor);
   std::vector<header_view> headers_;
   std::vector<std::byte> written_time_;
+  /// The time and the header of the last record.
+  std::int64_t last_time_ms_ = -1;
+  written_order last_written_;
 };
 
 /// A punctuation of a node.

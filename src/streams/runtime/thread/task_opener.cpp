@@ -168,6 +168,17 @@ rt::task<result<void>> task_opener::find_inputs_that_went_back(const cluster_fac
   co_return result<void>();
 }
 
+rt::task<void> task_opener::warn_of_added_partition(topic_partition partition, std::int64_t skipped) {
+  std::vector<topic_partition> first;
+  first.push_back({partition.topic, partition_id(0)});
+  const auto commits = co_await clients_.member.committed(std::move(first)).stopped_by(stop_);
+  if (!commits || commits->empty()) co_return;
+  with_.warn(
+      "{}-{} has no committed offset, so the application skips its first {} offsets, as auto.offset.reset says. If the "
+      "partition was added, stop all instances and use `moldau group reset` to read them",
+      partition.topic, partition.partition.value(), skipped);
+}
+
 rt::task<result<void>> task_opener::find_starts(std::vector<topic_partition> inputs, cluster_facts& into) {
   client::consumer& member = clients_.member;
   MOLDAU_CO_TRY_ASSIGN(into.starts, co_await member.committed(inputs).stopped_by(stop_));
@@ -201,6 +212,8 @@ rt::task<result<void>> task_opener::find_starts(std::vector<topic_partition> inp
       MOLDAU_CO_TRY_ASSIGN(const auto found, co_await member.offsets_for_times(std::move(time)).stopped_by(stop_));
       if (!found.empty()) start->second.offset = found.begin()->second;
     }
+    if (is_new && start->second.offset > begin && partition.partition.value() > 0)
+      co_await warn_of_added_partition(partition, start->second.offset.value() - begin.value());
     if (reset != client::offset_reset::earliest || (is_new && tracks_replays(partition))) {
       chosen[partition] = start->second;
     }

@@ -65,6 +65,8 @@ class task_opener {
   rt::task<result<void>> check_abandoned_topics();
   rt::task<result<cluster_facts>> inspect(const std::vector<task_slot*>& slots);
   rt::task<result<void>> find_inputs_that_went_back(const cluster_facts& facts);
+  /// A partition counts as added if the topic's first one has a commit.
+  rt::task<void> warn_of_added_partition(topic_partition partition, std::int64_t skipped);
   rt::task<result<void>> find_starts(std::vector<topic_partition> inputs, cluster_facts& into);
   result<void> open(task_slot& slot, const cluster_facts& facts);
   /// After the task's time was set back. Returns why its stores must be rebuilt, if they must.

@@ -4,6 +4,7 @@
 #include <set>
 #include <tuple>
 
+#include "streams/runtime/task/written_time.hpp"
 #include "streams/runtime/topics/offset_metadata.hpp"
 #include "streams/state/replaced_rows.hpp"
 #include "streams/topology/table_loads.hpp"
@@ -15,7 +16,7 @@ namespace {
 /// The watermark of a table that is loading.
 constexpr std::int64_t minus_infinity_ms = INT64_MIN;
 
-/// Of the operator times that hold the two parts of `waiting_records::last_taken`.
+/// Of the operator times that hold the parts of `waiting_records::last_taken`.
 std::uint32_t taken_time_key() {
   return operator_key(" taken time");
 }
@@ -24,10 +25,42 @@ std::uint32_t taken_offset_key() {
   return operator_key(" taken offset");
 }
 
+std::uint32_t taken_written_time_key() {
+  return operator_key(" taken written time");
+}
+
+std::uint32_t taken_rank_key() {
+  return operator_key(" taken rank");
+}
+
 /// Of an internal topic: its writers will send no earlier record.
 std::int64_t writers_limit_ms(const task_queue& queue) {
   const watermark& mark = queue.from().mark;
   return mark.is_idle && queue.buffered() == 0 ? watermark::unlimited_ms : mark.limit_ms;
+}
+
+/// Whether a writer may still send a record that has the time of the input's first one, and was written before it. A
+/// writer sends its own records in order, so the first one goes at once if only one writer can have that time.
+bool awaits_equal_times(const ordered_input& input) {
+  const std::int64_t time_ms = input.sorted->first_ms();
+  bool may_get_more = false;
+  int writers_with_time = 0;
+  const auto add = [&](const ordered_input& each) {
+    const bool is_at_time = writers_limit_ms(*each.queue) <= time_ms;
+    for (const auto& [id, writer] : each.queue->progress->writers) {
+      may_get_more |= is_at_time && !writer.last.is_idle;
+      if (!writer.last.is_idle || writer.last.reached_ms >= time_ms) ++writers_with_time;
+    }
+  };
+  const auto is_past = [&](const input_wait& wait) {
+    return !wait.shares_equal_times || writers_limit_ms(*wait.awaited->queue) > time_ms;
+  };
+  if (writers_limit_ms(*input.queue) > time_ms && std::ranges::all_of(input.waits, is_past)) return false;
+  add(input);
+  for (const input_wait& wait : input.waits) {
+    if (wait.shares_equal_times) add(*wait.awaited);
+  }
+  return may_get_more && writers_with_time > 1;
 }
 
 /// Whether the input waits until the other has been loaded. Among loaded topics, one must not hold back its own stages,
@@ -100,11 +133,16 @@ void input_order::add_input(task_queue& queue, operator_times& committed) {
   const auto time = committed.extract(taken_time_key());
   const auto number = committed.extract(taken_offset_key());
   if (time && number) added.committed_place = {.time_ms = time.mapped().time_ms, .number = number.mapped().time_ms};
+  const auto written_time = committed.extract(taken_written_time_key());
+  const auto rank = committed.extract(taken_rank_key());
+  if (written_time && rank)
+    added.committed_place.written = {.time_ms = written_time.mapped().time_ms, .rank = rank.mapped().time_ms};
   if (watermarks_ != nullptr) find_fed_tables(with_.plan.parts(), added);
   if (added.feeds_table && queue.progress->writers.empty()) added.next_offset = queue.start().offset;
   const node_order& plan = task::source_of(queue.from()).order;
   if (!plan.waiting_store.empty())
     added.sorted = &dynamic_cast<waiting_records&>(*task_.find_store(plan.waiting_store));
+  added.keeps_written_order = plan.keeps_written_order;
 
   for (ordered_input& other : inputs_) {
     if (&other == &added) continue;
@@ -134,6 +172,10 @@ void input_order::add_wait(ordered_input& input, ordered_input& other) const {
 void input_order::start() {
   for (ordered_input& input : inputs_) {
     for (input_wait& wait : input.waits) {
+      const auto is_own_table = [&](const input_wait& back) { return back.awaited == &input && back.is_table; };
+      wait.shares_equal_times = wait.follows_time && !wait.is_table && input.keeps_written_order &&
+                                wait.awaited->keeps_written_order &&
+                                std::ranges::none_of(wait.awaited->waits, is_own_table);
       // A table that waits for the stream can't get ahead of it.
       std::set<const ordered_input*> seen;
       wait.looks_ahead = wait.is_table && !follows_time_of(*wait.awaited, input, seen) &&
@@ -260,7 +302,10 @@ bool input_order::must_wait(task_queue& queue) {
     // A late record passes the store by, so no record enters while a watermark is held.
     if (!may_go(input, minus_infinity_ms + 1, record)) return true;
     // If the store's first record waits only for other inputs, more records would just fill the store.
-    return !input.sorted->is_empty() && input.sorted->first_ms() <= writers_limit_ms(queue);
+    // But it may wait for the next watermark of its own input.
+    const std::int64_t first_ms = input.sorted->first_ms();
+    const std::int64_t limit_ms = writers_limit_ms(queue);
+    return !input.sorted->is_empty() && (input.keeps_written_order ? first_ms < limit_ms : first_ms <= limit_ms);
   }
   // A busy input would never reach a timestamp from the future.
   const std::int64_t time_ms = std::min(queue.head_time_ms(task_), progress.waiting_since_ms.value_or(INT64_MAX));
@@ -277,7 +322,8 @@ bool input_order::set_aside(task_queue& queue) {
     return false;
   }
   const record_view& record = *queue.head();
-  const waiting_records::place at{.time_ms = record.timestamp_ms, .number = record.offset.value()};
+  waiting_records::place at{.time_ms = record.timestamp_ms, .number = record.offset.value()};
+  if (queue.order->keeps_written_order) at.written = written_order_of(record, queue.partition().partition);
   // A late record is still processed.
   if (at.time_ms < 0 || at <= sorted->last_taken()) return false;
   sorted->add(at, {}, record);
@@ -293,8 +339,12 @@ task_queue* input_order::find_due() {
     input.erasable.clear();
     if (input.sorted->is_empty()) continue;
     const std::int64_t time_ms = input.sorted->first_ms();
-    if (time_ms <= writers_limit_ms(*input.queue) && may_go(input, time_ms, no_offset)) {
-      if (earliest == nullptr || time_ms < earliest->sorted->first_ms()) earliest = &input;
+    if (time_ms <= writers_limit_ms(*input.queue) && may_go(input, time_ms, no_offset) &&
+        !(input.keeps_written_order && awaits_equal_times(input))) {
+      const auto order_of = [](const ordered_input& each) {
+        return std::pair(each.sorted->first_ms(), each.sorted->first().written);
+      };
+      if (earliest == nullptr || order_of(input) < order_of(*earliest)) earliest = &input;
     } else if (std::optional<std::int64_t>& since_ms = input.queue->progress->waiting_since_ms; !since_ms) {
       since_ms = with_.home.wall_ms();
     }
@@ -323,6 +373,9 @@ void input_order::add_times(const task_queue& queue, operator_times& to_commit) 
   const waiting_records::place taken = std::max(input.sorted->last_taken(), input.committed_place);
   to_commit[taken_time_key()].time_ms = taken.time_ms;
   to_commit[taken_offset_key()].time_ms = taken.number;
+  if (!input.keeps_written_order) return;
+  to_commit[taken_written_time_key()].time_ms = taken.written.time_ms;
+  to_commit[taken_rank_key()].time_ms = taken.written.rank;
 }
 
 void input_order::mark_committed() {

@@ -24,6 +24,8 @@ struct input_wait {
   /// Whether `node_order::awaited_sources` has it, and as a table's. Otherwise only a load limits the watermark.
   bool follows_time = false;
   bool is_table = false;
+  /// Both inputs keep the written order of equal times, and neither is the other's table.
+  bool shares_equal_times = false;
   /// The record also waits for the rows within `new_row_tolerance_ms` of its time.
   bool looks_ahead = false;
   /// With `load_first`: the table has fetched all changes that were written before the records below this offset.
@@ -63,6 +65,8 @@ struct ordered_input {
   std::optional<offset> next_offset = {};
   /// Null if the records wait in their partition.
   waiting_records* sorted = nullptr;
+  /// As in `node_order`.
+  bool keeps_written_order = false;
   timer_clock sorted_clock = {};
   waiting_records::place committed_place = {};
   /// Rows of `sorted` that have been processed: since the last commit, and before it.

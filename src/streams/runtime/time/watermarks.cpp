@@ -353,8 +353,15 @@ void watermarks::warn_of_overdue_results() const {
     return with_.home.now() - each.second.active_at >= overdue_results_time;
   };
   if (std::ranges::none_of(inputs_, is_long_idle)) return;
-  const node_spec* const node =
-      task_.find_node_with_overdue_results(with_.home.wall_ms() - overdue_results_time.count());
+  const std::int64_t before_ms = with_.home.wall_ms() - overdue_results_time.count();
+  const node_spec* const timed = task_.find_node_with_overdue_timer(before_ms);
+  if (timed != nullptr && with_.held->placements().is_new_warning("overdue timers of " + timed->name)) {
+    with_.warn(
+        "the stream-time timers of {} stand still in task {} until that task gets a later record, whatever other "
+        "partitions get. To fire them without new input, call close_windows_by_wall_clock",
+        name_in_reports(with_.plan.parts(), timed->name), to_string(task_.id()));
+  }
+  const node_spec* const node = task_.find_node_with_overdue_results(before_ms);
   if (node == nullptr || !with_.held->placements().is_new_warning("overdue results of " + node->name)) return;
   with_.warn(
       "{} holds its last results in task {} until that task gets a later record, whatever other partitions get. To "

@@ -67,6 +67,15 @@ bool fed_removed_store(std::string_view topic, const std::vector<client::listed_
          });
 }
 
+/// The name from which the topic's own name was made.
+std::string_view step_name_of(std::string_view topic, const application_plan& plan) {
+  if (topic.starts_with(plan.application_id + "-")) topic.remove_prefix(plan.application_id.size() + 1);
+  for (const std::string_view ending : {"-repartition", "-left", "-right"}) {
+    if (topic.ends_with(ending)) topic.remove_suffix(ending.size());
+  }
+  return topic;
+}
+
 rt::task<result<partition_offsets>> list_abandoned_ends(client::admin& admin,
                                                         std::map<topic_partition, client::offset_spec> partitions,
                                                         client::isolation level, std::stop_token stop) {
@@ -165,9 +174,12 @@ rt::task<result<abandoned_records>> find_abandoned_records(client::admin& admin,
   if (!topic) co_return std::unexpected(topic.error());
   if (topic->empty()) co_return out;
   out.unread = fmt::format(
-      "an earlier version of the program left unread records in {}, which this one doesn't read: keep that name for "
-      "the step, let the earlier version finish them while its input pauses, or delete the topic to give them up",
-      *topic);
+      "an earlier version of the program left unread records in {}, which this one doesn't read. If an added or "
+      "removed "
+      "step has renumbered that topic, give the step that changes the key, or its store, the name {:?}. Otherwise let "
+      "the earlier version finish "
+      "the records while its input pauses, or delete the topic to give them up",
+      *topic, step_name_of(*topic, plan));
   co_return out;
 }
 
