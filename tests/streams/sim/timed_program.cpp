@@ -91,6 +91,7 @@ program make_program(std::uint64_t seed) {
   program out{.steps = std::vector<step>(inputs), .loads_all_tables = random() % 5 == 0};
   out.has_watermarks = !out.loads_all_tables || random() % 2 == 0;
   out.repartitions_joins = seed % 2 == 1;
+  out.has_edition = seed % 4 >= 2;
   int joins = 0;
   for (const std::size_t count = inputs + 3 + (random() % 4); out.steps.size() < count;) {
     const step next = choose_step(random, out);
@@ -102,6 +103,7 @@ program make_program(std::uint64_t seed) {
 
 std::string describe(const program& of) {
   std::ostringstream out;
+  if (of.has_edition) out << "has the edition\n";
   if (of.repartitions_joins) out << "repartitions joins\n";
   if (of.loads_all_tables) out << "loads all tables, " << (of.has_watermarks ? "with" : "without") << " watermarks\n";
   for (std::size_t i = inputs; i < of.steps.size(); ++i) {

@@ -78,6 +78,8 @@ struct program {
   bool loads_all_tables = false;
   bool has_watermarks = true;
   bool repartitions_joins = false;
+  /// For the edition's behaviour that has no setting of its own, such as the order of equal times.
+  bool has_edition = false;
 };
 
 /// The first steps read the inputs. Some tables are made of the last one, after a change of its keys.

@@ -267,7 +267,12 @@ void write_results(const number_stream& of, std::size_t step) {
 }  // namespace
 
 builder build(const model::program& from, const number& rows_end_ms) {
-  builder flow({.load_tables_first = from.loads_all_tables, .repartition_joins = from.repartitions_joins});
+  builder_options options{.load_tables_first = from.loads_all_tables, .repartition_joins = from.repartitions_joins};
+  if (from.has_edition) {
+    options.edition = 2027;
+    options.watermarks = options.require_grace = options.require_repartition = options.refuse_future_times = false;
+  }
+  builder flow(options);
   if (from.has_watermarks) flow.use_watermarks(4s);
   std::vector<number_stream> streams;
   for (std::size_t i = 0; i < model::inputs; ++i) streams.push_back(flow.stream<text, number>(input_topic(i)));
