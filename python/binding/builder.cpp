@@ -184,16 +184,16 @@ std::string find_last_subscription_store(const streams::topology_parts& parts) {
   return out;
 }
 
-/// As `name_steps`, for a stored table. An empty `store` means the subscriptions of the last foreign-key join.
-void name_table_steps(const streams::table_position& of, const std::string& store, const std::string& steps,
-                      bool accepts_change) {
-  streams::topology_parts& parts = of.at.in->parts();
+/// As `name_steps`, for any store. An empty `store` means the subscriptions of the last foreign-key join.
+void name_store_steps(const python_topology& in, const std::string& store, const std::string& steps,
+                      bool depends_on_steps, bool accepts_change) {
+  streams::topology_parts& parts = in.graph->parts();
   const std::string name = store.empty() ? find_last_subscription_store(parts) : store;
   if (!parts.stores.contains(name)) return;
   streams::store_contents& contents = parts.contents[name];
   contents.has_any_keys |= store.empty();
   contents.steps = steps;
-  contents.depends_on_steps = true;
+  contents.depends_on_steps = depends_on_steps;
   contents.accepts_changed_steps = accepts_change;
 }
 
@@ -380,7 +380,7 @@ void bind_builder(module_functions& to) {
   to.add<add_topology_warning>("warn");
   to.add<name_aggregate>("name_aggregate");
   to.add<name_steps>("name_steps");
-  to.add<name_table_steps>("name_table_steps");
+  to.add<name_store_steps>("name_store_steps");
   to.add<copy_arguments>("copy_arguments");
   to.add<describe_topology>("describe");
   to.add<optimize_topology>("optimize");

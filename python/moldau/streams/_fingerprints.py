@@ -208,7 +208,9 @@ def remember_steps(rows: _native.Rows, store: Store | str, steps: object, depend
     _native.name_steps(rows, text, depends_on_steps, as_store(store).accept_steps in (text, "any"))
 
 
-def remember_table_steps(rows: _native.Rows, store: Store | str, steps: object) -> None:
-    """The same for a stored table. A foreign-key join without a named store still stores its subscriptions."""
+def remember_store_steps(topology: _native.Topology, store: Store | str, steps: object,
+                         depends_on_steps: bool = True) -> None:
+    """The same for any store. A foreign-key join without a named store still stores its subscriptions."""
     text = fingerprint(steps)
-    _native.name_table_steps(rows, as_store(store).name, text, as_store(store).accept_steps in (text, "any"))
+    _native.name_store_steps(topology, as_store(store).name, text, depends_on_steps,
+                             as_store(store).accept_steps in (text, "any"))

@@ -10,7 +10,7 @@ from typing import Any, Generic, overload
 
 from .. import _native
 from ._batches import Batcher, BatchRule, compute_batch, compute_concurrently
-from ._fingerprints import remember_table_steps
+from ._fingerprints import reads_field, remember_store_steps
 from ._graph import INNER, LEFT, OUTER, Formats, Function, Graph, count_parameters
 from ._grouped import GroupedStream
 from ._options import JoinWindows, Store, as_store, to_ms
@@ -132,6 +132,7 @@ class Stream(Generic[K, V]):
         serde = self._graph.aggregate_serde(first, state)
         options = as_store(store)
         self._add_store(options, Formats(self._formats.key, serde), has_any_keys=False)
+        self._remember_key_choice(options)
         start = first_serde(first, serde)
         make = functools.partial(StatefulMapper, change, count_parameters(change, 2, 3) == 3, options.name, start,
                                  start.encode(first), self._graph.has_edition)
@@ -250,7 +251,9 @@ class Stream(Generic[K, V]):
         rows = self._next(self._at, Formats(self._formats.key, values))
         table = _native.to_table(rows._at, self._graph.store(store, rows._formats))
         if self._row_steps is not None and as_store(store).name:
-            remember_table_steps(table, store, self._row_steps)
+            remember_store_steps(self._graph.native, store, self._row_steps)
+        else:
+            self._remember_key_choice(store)
         return Table(self._graph, table, rows._formats)
 
     def process(self, processor: Callable[[], Processor], *, stores: Sequence[str] = (), key: SerdeLike = None,
@@ -327,6 +330,10 @@ class Stream(Generic[K, V]):
         if not isinstance(other, Stream):
             raise TypeError("an outer join of a stream needs another stream")
         return self._join(OUTER, other, make, windows, None, None, value, name, store)
+
+    def _remember_key_choice(self, store: Store | str) -> None:
+        if self._key_choice is not None and as_store(store).name:
+            remember_store_steps(self._graph.native, store, self._key_choice, reads_field(self._key_choice))
 
     def _next(self, at: _native.Position, formats: Formats, changes_key: bool = False) -> Stream:
         return Stream(self._graph, at, formats, self._nulls, changes_key, self._is_computed, self._key_choice)

@@ -6,7 +6,7 @@ from collections.abc import Callable
 from typing import TYPE_CHECKING, Any, Generic, overload
 
 from .. import _native
-from ._fingerprints import remember_table_steps
+from ._fingerprints import remember_store_steps
 from ._graph import INNER, LEFT, OUTER, Formats, Function, Graph
 from ._options import Store, Suppression, as_store
 from ._results import check_value
@@ -140,13 +140,13 @@ class Table(Generic[K, V]):
                                    self._graph.store(store, formats))
         joined = self._derived(rows, formats, store, "join", kind, other._steps, on, make)
         if on is not None and not as_store(store).name:
-            remember_table_steps(rows, store, joined._steps)
+            remember_store_steps(self._graph.native, store, joined._steps)
         return joined
 
     def _derived(self, rows: _native.Rows, formats: Formats, store: Store | str, *step: object) -> Table:
         steps = (*self._steps, *step)
         if as_store(store).name:
-            remember_table_steps(rows, store, steps)
+            remember_store_steps(self._graph.native, store, steps)
         return Table(self._graph, rows, formats, steps)
 
 

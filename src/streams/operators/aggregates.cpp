@@ -254,6 +254,7 @@ table_position add_aggregator(const flow_position& from, const std::string& node
   const auto added = from.in->parts().nodes.find(node);
   if (std::is_same_v<Aggregator, table_aggregator> && added != from.in->parts().nodes.end()) {
     added->second.counts_group_members = {state, &state->counts_group_members};
+    if (from.in->parts().is_exactly_once_by_default) plan_time_order(*from.in);
   }
   return aggregated_table({.in = from.in, .node = node, .key = how.key, .value = how.value}, state);
 }

@@ -130,6 +130,7 @@ window_plan plan_windows(topology& in, const session_windows& windows, const sto
           .retention_ms = open_ms,
           .edge_ms = 1,
           .open_retention_ms = add_saturated(open_ms, 1),
+          .depends_on_records = true,
           .make_store = make_session_store,
           .make_processor = [usable](const windowed_aggregation& what, const windowed_state& state) {
             return std::make_unique<session_aggregator>(what, usable, state);

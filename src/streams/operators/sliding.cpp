@@ -199,6 +199,7 @@ window_plan plan_windows(topology& in, const sliding_windows& windows, const sto
       // A record also reads the window that ends just before its first one.
       .edge_ms = 2,
       .open_retention_ms = add_saturated(open_ms, 1),
+      .depends_on_records = true,
       .make_store = [](std::string name, std::int64_t keep_ms) { return make_window_store(std::move(name), keep_ms); },
       .make_processor =
           [usable](const windowed_aggregation& what, const windowed_state& state) {

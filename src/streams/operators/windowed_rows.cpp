@@ -66,6 +66,7 @@ table_position windowed_table_at(const std::shared_ptr<topology>& in, const std:
                              .size_ms = plan.size_ms,
                              .wait_ms = plan.wait_ms,
                              .emits_on_close = what.emits_on_close,
+                             .depends_on_records = plan.depends_on_records,
                              .has_final_sessions = {state, &state->has_final_sessions}};
   if (const auto added = in->parts().nodes.find(node); added != in->parts().nodes.end()) {
     added->second.windows = origin;

@@ -121,6 +121,8 @@ struct window_plan {
   std::int64_t edge_ms = 0;
   /// The least retention with `emits_on_close`.
   std::int64_t open_retention_ms = 0;
+  /// As in `window_origin`.
+  bool depends_on_records = false;
   std::function<store_spec(std::string name, std::int64_t retention_ms)> make_store;
   std::function<std::unique_ptr<processor>(const windowed_aggregation& what, const windowed_state& state)>
       make_processor;

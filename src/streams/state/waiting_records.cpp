@@ -9,8 +9,8 @@
 #include "base/assert.hpp"
 #include "streams/state/big_endian.hpp"
 
-/// A row's key is the place: four int64. Its value has the record's offset (int64), and then its topic, key, value and
-/// each header's name and value. Each of those begins with its size (int32), which is -1 for null.
+/// A row's key is the place: four int64. Its value has the record's offset and timestamp (int64), and then its topic,
+/// key, value and each header's name and value. Each of those begins with its size (int32), which is -1 for null.
 namespace moldau::streams {
 namespace {
 
@@ -92,6 +92,7 @@ void waiting_records::add(place at, std::string_view topic, const record_view& r
                 at.number >= 0);
   value_.clear();
   append_number(value_, record.offset.value());
+  append_number(value_, record.timestamp_ms);
   append_waiting_field(value_, as_bytes(topic));
   append_waiting_field(value_, record.key);
   append_waiting_field(value_, record.value);
@@ -127,11 +128,12 @@ waiting_records::taken_record waiting_records::take_first() {
   size_ = is_empty() ? 0 : size_ - 1;
 
   bytes_view rest = as_bytes(taken_);
-  MOLDAU_ASSERT(rest.size() >= sizeof(std::int64_t));
+  MOLDAU_ASSERT(rest.size() >= 2 * sizeof(std::int64_t));
   taken_record out{.at = last_taken_,
                    .topic = {},
-                   .record = {.offset = offset(number_at<std::int64_t>(rest, 0)), .timestamp_ms = last_taken_.time_ms}};
-  rest = rest.subspan(sizeof(std::int64_t));
+                   .record = {.offset = offset(number_at<std::int64_t>(rest, 0)),
+                              .timestamp_ms = number_at<std::int64_t>(rest, sizeof(std::int64_t))}};
+  rest = rest.subspan(2 * sizeof(std::int64_t));
   out.topic = as_text(take_waiting_field(rest).value_or(bytes_view()));
   out.record.key = take_waiting_field(rest);
   out.record.value = take_waiting_field(rest);

@@ -53,12 +53,12 @@ TEST_F(WaitingRecords, LeaveInTheOrderOfTimeAcrossRestarts) {
 TEST_F(WaitingRecords, KeepNullsHeadersAndOrigin) {
   const std::vector<header_view> headers{{.key = "a", .value = {}}, {.key = "", .value = as_bytes("b")}};
   restart({});
-  records_->add({7, {}, 0}, "in", {.offset = offset(3), .value = bytes_view(), .headers = headers});
+  records_->add({7, {}, 0}, "in", {.offset = offset(3), .timestamp_ms = 5, .value = bytes_view(), .headers = headers});
   restart({});
   const waiting_records::taken_record taken = records_->take_first();
   EXPECT_EQ(taken.topic, "in");
   EXPECT_EQ(taken.record.offset, offset(3));
-  EXPECT_EQ(taken.record.timestamp_ms, 7);
+  EXPECT_EQ(taken.record.timestamp_ms, 5);
   EXPECT_FALSE(taken.record.key.has_value());
   EXPECT_TRUE(taken.record.value.value().empty());
   ASSERT_EQ(taken.record.headers.size(), 2);

@@ -77,6 +77,7 @@ class order_planner {
     if (!parts_.is_exactly_once_by_default) return;
     for (const std::string& name : parts_.order) {
       const node_spec& node = parts_.at(name);
+      if (node.joins_tables || node.counts_group_members || is_count_in_order(node)) plan_updates(node);
       if (node.kind == node_kind::sink && !parts_.is_internal(node.sink.topic)) plan_output(node);
     }
     for (const auto& [source, writers] : writers_) plan_equal_times(parts_.at(source));
@@ -129,7 +130,7 @@ class order_planner {
   bool order_sources(const source_names& sources) {
     bool is_whole = true;
     for (const std::string& source : sources) {
-      if (must_keep_order(source)) {
+      if (must_keep_order(source) && !parts_.at(source).order.sorts_by_writer_time) {
         is_whole = false;
         continue;
       }
@@ -213,6 +214,34 @@ class order_planner {
     order_sources(sources_among(ancestors_of(parts_, aggregate)));
   }
 
+  /// A count gives the same numbers in any order, but not at the same times, and not in the same sessions or sliding
+  /// windows. So it waits only if its windows or a later step with a store can tell the difference.
+  [[nodiscard]] bool is_count_in_order(const node_spec& node) const {
+    if (!node.results || node.aggregates_in_order) return false;
+    if (node.windows && *node.windows->has_final_sessions) return false;
+    if (node.windows && node.windows->depends_on_records) return true;
+    return std::ranges::any_of(parts_.nodes, [&](const auto& each) {
+      const node_spec& later = each.second;
+      return &later != &node && !later.stores.empty() && upstream_of(parts_, later).contains(&node);
+    });
+  }
+
+  /// The last rows of these tables are right in any order, but their updates depend on it.
+  void plan_updates(const node_spec& table) {
+    const source_names sources = sources_among(ancestors_of(parts_, table));
+    // A load ends when its records have been fetched, and no watermark follows the retries of a foreign-key join.
+    const auto can_wait = [&](const std::string& source) {
+      return !is_loaded(source) && (!is_internal(source) || topic_of(source).ends_with("-repartition"));
+    };
+    if (has_unwanted_delay(table) || !std::ranges::all_of(sources, can_wait)) return;
+    for (const std::string& source : sources) {
+      if (!must_keep_order(source)) continue;
+      parts_.at(source).order.sorts_by_writer_time = true;
+      for (auto& [name, node] : parts_.nodes) node.order.sorts_by_writer_time |= node.sink.topic == topic_of(source);
+    }
+    order_sources(sources);
+  }
+
   /// Records that only pass a repartition topic reach the output in the order of their time, for its readers.
   void plan_output(const node_spec& sink) {
     const std::set<const node_spec*> before = ancestors_of(parts_, sink);
@@ -229,7 +258,9 @@ class order_planner {
       return !delays_results(each) && (each->stores.empty() || !each->joined_table.empty() || each->is_user_processor);
     };
     const std::set<const node_spec*> upstream = upstream_of(parts_, source);
-    if (source.order.waiting_store.empty() || !std::ranges::all_of(upstream, keeps_times)) return;
+    if (source.order.waiting_store.empty() || source.order.sorts_by_writer_time ||
+        !std::ranges::all_of(upstream, keeps_times))
+      return;
     source.order.keeps_written_order = true;
     for (const node_spec* each : upstream) {
       if (each->kind == node_kind::sink) parts_.at(each->name).order.keeps_written_order = true;
@@ -361,7 +392,9 @@ void add_ordered_step(const flow_position& from, const std::string& node) {
 void set_aggregate_order(topology& in, const std::string& node, bool depends_on_order) {
   const auto added = in.parts().nodes.find(node);
   if (added == in.parts().nodes.end()) return;
-  if (std::exchange(added->second.aggregates_in_order, depends_on_order) != depends_on_order) plan_time_order(in);
+  const bool has_changed = std::exchange(added->second.aggregates_in_order, depends_on_order) != depends_on_order;
+  // With an edition, this count or an earlier one may wait too.
+  if (has_changed || in.parts().is_exactly_once_by_default) plan_time_order(in);
 }
 
 }  // namespace moldau::streams

@@ -38,6 +38,8 @@ struct window_origin {
   /// A window has closed once the stream's time is this far past its end.
   std::int64_t wait_ms = 0;
   bool emits_on_close = false;
+  /// The windows' bounds follow from the records' times, as in sessions and sliding windows.
+  bool depends_on_records = false;
   /// Set it to keep late records from merging closed sessions that the store still holds.
   std::shared_ptr<bool> has_final_sessions;
 };
@@ -64,6 +66,9 @@ struct node_order {
   /// Of a sorted source, and of the sinks before it: records with equal times keep the order in which they were
   /// written.
   bool keeps_written_order = false;
+  /// Of a sorted source of a table's changes, and of its topic's sinks: the changes are sorted by the time of the task
+  /// that wrote them. That time never goes back, so each writer's changes keep their order.
+  bool sorts_by_writer_time = false;
 };
 
 /// A node of the graph, before any task makes it.

@@ -68,6 +68,19 @@ class NewVersions(ClusterCase):
             self.application(self.summing(2), edition=None).start().close()
         self.assertIn("steps before store s have changed", logs.output[0])
 
+    def test_another_key_field_before_a_streams_state_is_refused(self):
+        def counting(stream):
+            return stream.map_with_state(0, lambda n, _: (n + 1, n + 1), "s").to_table("t")
+
+        def keyed(step, field):
+            return lambda flow: step(flow.stream(self.input).select_key(ms.field(field)))
+
+        self.tool("produce", self.input, stdin='{"user": "a", "shop": "b", "n": 1}\n')
+        for number, step in enumerate([counting, lambda stream: stream.map_values(ms.field("n")).to_table("s")]):
+            self.name += str(number)
+            self.run_until(keyed(step, "user"), {"a": 1})
+            self.refusal(keyed(step, "shop"))
+
     def follow(self, advice, command):
         self.tool(*re.search(f"`moldau ({command} .*?)`", advice)[1].split())
 

@@ -80,6 +80,17 @@ TEST_F(ProcessorReports, NameTheTimersOfAQuietPartition) {
   EXPECT_TRUE(app_.has_warned(stopped_timers));
 }
 
+TEST_F(ProcessorReports, BlameTheClockThatIsAhead) {
+  run(flow_.stream<text, text>("in").repartition());
+  for (int second = 0; second < 200; ++second) {
+    cluster_.send("in", {"right", "1"}, partition_id(0));
+    cluster_.send("in", {"ahead", "2", cluster_.wall_ms() + 600'000}, partition_id(1));
+    cluster_.live(1s);
+  }
+  EXPECT_TRUE(app_.has_warned("s ahead of this machine's clock, so task"));
+  EXPECT_FALSE(app_.has_warned("slow clock"));
+}
+
 TEST_F(ProcessorReports, LeaveOutTimersThatTheWallClockMoves) {
   flow_.close_windows_by_wall_clock(5s);
   send_to_both_partitions(1);

@@ -349,6 +349,7 @@ void task::sink_node::add_written_time(client::outgoing_record& to) {
   written_time_.clear();
   append_number(written_time_, last_written_.time_ms);
   append_number(written_time_, last_written_.rank);
+  if (spec_.order.sorts_by_writer_time) append_number(written_time_, task_.stream_time_ms());
   headers_.assign(to.headers.begin(), to.headers.end());
   headers_.push_back({.key = written_time_header, .value = bytes_view(written_time_)});
   to.headers = headers_;

@@ -13,7 +13,8 @@
 /// That header also orders records with equal times, where `node_order::keeps_written_order` is set.
 namespace moldau::streams {
 
-/// Its value is a `written_order`, as two int64. No step sees it.
+/// Its value is a `written_order`, as two int64. With `node_order::sorts_by_writer_time`, the writer's time follows as
+/// a third. No step sees it.
 inline constexpr std::string_view written_time_header = "moldau.written";
 
 [[nodiscard]] inline bool has_written_time(const record_view& record) {
@@ -22,6 +23,9 @@ inline constexpr std::string_view written_time_header = "moldau.written";
 
 /// Of the input record from which this one stems.
 [[nodiscard]] written_order written_order_of(const record_view& record, partition_id partition);
+
+/// -1 if the record lacks it.
+[[nodiscard]] std::int64_t writer_time_ms(const record_view& record);
 
 /// Whether a stream with `timestamp_of` joins this store, whose rows have Kafka's timestamps.
 [[nodiscard]] bool is_joined_by_written_time(const topology_parts& parts, const std::string& store);

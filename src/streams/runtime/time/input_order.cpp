@@ -143,6 +143,7 @@ void input_order::add_input(task_queue& queue, operator_times& committed) {
   if (!plan.waiting_store.empty())
     added.sorted = &dynamic_cast<waiting_records&>(*task_.find_store(plan.waiting_store));
   added.keeps_written_order = plan.keeps_written_order;
+  added.sorts_by_writer_time = plan.sorts_by_writer_time;
 
   for (ordered_input& other : inputs_) {
     if (&other == &added) continue;
@@ -323,6 +324,7 @@ bool input_order::set_aside(task_queue& queue) {
   }
   const record_view& record = *queue.head();
   waiting_records::place at{.time_ms = record.timestamp_ms, .number = record.offset.value()};
+  if (queue.order->sorts_by_writer_time) at.time_ms = writer_time_ms(record);
   if (queue.order->keeps_written_order) at.written = written_order_of(record, queue.partition().partition);
   // A late record is still processed.
   if (at.time_ms < 0 || at <= sorted->last_taken()) return false;

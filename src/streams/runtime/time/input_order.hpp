@@ -67,6 +67,7 @@ struct ordered_input {
   waiting_records* sorted = nullptr;
   /// As in `node_order`.
   bool keeps_written_order = false;
+  bool sorts_by_writer_time = false;
   timer_clock sorted_clock = {};
   waiting_records::place committed_place = {};
   /// Rows of `sorted` that have been processed: since the last commit, and before it.

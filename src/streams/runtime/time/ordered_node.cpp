@@ -77,7 +77,7 @@ bool task::ordered_node::set_aside(const untyped_record& in) {
   const waiting_records::place at{.time_ms = in.timestamp_ms, .number = waiting_->next_number++};
   if (at.time_ms < 0 || at <= records.last_taken()) return false;
   const record_origin from = origin();
-  record_view bytes{.offset = from.offset, .headers = in.headers};
+  record_view bytes{.offset = from.offset, .timestamp_ms = in.timestamp_ms, .headers = in.headers};
   try {
     bytes.key = waiting_->key_bytes.write(in.key);
     bytes.value = waiting_->value_bytes.write(in.value);

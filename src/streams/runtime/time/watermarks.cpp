@@ -399,6 +399,13 @@ void watermarks::warn_of_slow_writers() {
       if (!is_live || before_ms < minute_ms || writer.lag_ms < before_ms - (minute_ms / 4)) continue;
       const node_spec& source = task::source_of(*input.from);
       if (source.order.waiting_store.empty() && !feeds_event_time_windows(with_.plan.parts(), source.name)) continue;
+      if (const std::int64_t ahead_ms = input.active_ms - with_.home.wall_ms(); ahead_ms > writer.lag_ms / 2) {
+        with_.warn(
+            "some records of {} are {} s ahead of this machine's clock, so task {} holds them until the others reach "
+            "their time. Correct their producer's clock, or let timestamp_of limit such times",
+            input.from->topic, ahead_ms / 1'000, to_string(task_.id()));
+        break;
+      }
       with_.warn(
           "the results of task {} wait for task {}, whose timestamps stay {} s behind those of the other writers of "
           "{}. If a producer of its input has a slow clock, correct the time in timestamp_of",
