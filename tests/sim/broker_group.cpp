@@ -335,6 +335,15 @@ void broker_group::check_replicas(const std::string& topic, std::int32_t partiti
     const topic_id id = find_replica(holders.front(), topic, partition)->id().topic;
     const auto assigned = assignment();
     std::map<std::size_t, std::string> contents;
+    const auto directories = [&] {
+      std::vector<std::string> out;
+      for (const std::size_t holder : holders) {
+        const replica::partition* replica = find_replica(holder, topic, partition);
+        out.push_back(replica == nullptr ? "" : std::string(replica->log().directory()));
+      }
+      return out;
+    };
+    const std::vector<std::string> directories_before = directories();
     for (const std::size_t holder : holders) {
       const auto find_log = [&]() -> storage::log* {
         replica::partition* replica = find_replica(holder, topic, partition);
@@ -344,9 +353,9 @@ void broker_group::check_replicas(const std::string& topic, std::int32_t partiti
       contents[holder] =
           world_.run(brokers_[holder]->host(), read_batches(find_log, end.log_start, end.high_watermark), core);
     }
-    // Reading takes time, and a reassignment whose request timed out can still begin or end. Then the check is
-    // repeated.
-    if (assignment() != assigned) continue;
+    // Reading takes time, and a reassignment whose request timed out can still begin or end. So can a move to
+    // another directory. Then the check is repeated.
+    if (assignment() != assigned || directories() != directories_before) continue;
     for (const auto& [holder, content] : contents) {
       if (content == contents.at(holders.front())) continue;
       out_.fail(

@@ -272,13 +272,14 @@ void nemesis::strike(fault what) {
       break;
     case fault::hanging_reads:
       disk.set_unreadable(draw_unreadable_range(random, "/", true));
-      records_.set_reads_hang(true);
+      records_.set_reads_hang([] { return true; });
       live(up_to(15s));
       if (!disk.path_blocking_core().empty()) out_.fail("a core waits for a read of " + disk.path_blocking_core());
       heal_disk();
+      // The simulated calls return within 100 ms, and the broker's watchdog sees that at its next check, once a second.
+      records_.set_reads_hang([&world = world_, until = world_.now() + 100ms + 1s] { return world.now() <= until; });
       // The next fault mustn't prolong the same calls, until their directory fails.
-      live(1s);
-      return records_.set_reads_hang(false);
+      return live(1s);
     case fault::read_only_disk:
       disk_fails_ = true;
       disk.set_read_only(true);

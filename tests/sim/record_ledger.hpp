@@ -1,12 +1,14 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <optional>
 #include <set>
 #include <string>
 #include <string_view>
 #include <unordered_map>
+#include <utility>
 
 #include "moldau/core/errc.hpp"
 #include "moldau/core/ids.hpp"
@@ -69,8 +71,8 @@ class record_ledger {
   void power_was_cut();
   void process_ended() { ++life_; }
   /// While reads hang, the broker answers fetches for that disk without records, so that its other disks are served.
-  void set_reads_hang(bool hang) { reads_hang_ = hang; }
-  [[nodiscard]] bool reads_hang() const { return reads_hang_; }
+  void set_reads_hang(std::function<bool()> hang) { reads_hang_ = std::move(hang); }
+  [[nodiscard]] bool reads_hang() const { return reads_hang_ && reads_hang_(); }
   /// From the first unreadable range on, a fetch from a partition's only in-sync replica may get CORRUPT_MESSAGE.
   void note_unreadable_range() { had_unreadable_range_ = true; }
   [[nodiscard]] bool is_unreadable(errc code) const { return had_unreadable_range_ && code == errc::corrupt_message; }
@@ -110,7 +112,7 @@ class record_ledger {
 
   verdict& out_;
   bool synced_;
-  bool reads_hang_ = false;
+  std::function<bool()> reads_hang_;
   bool had_unreadable_range_ = false;
   std::map<topic_partition, partition> partitions_;
   std::set<std::string, std::less<>> ordered_;
