@@ -6,7 +6,7 @@ import operator
 import sys
 from collections.abc import Callable
 from decimal import Decimal
-from typing import Any
+from typing import Any, TypeGuard
 
 _counts_as_float = False
 
@@ -17,7 +17,7 @@ def count_as_floats() -> None:
     _counts_as_float = True
 
 
-def is_float(value: object) -> bool:
+def is_float(value: object) -> TypeGuard[float]:
     """Unlike `isinstance`, it never holds for a JsonNumber."""
     return issubclass(type(value), float)
 

@@ -75,10 +75,10 @@ class NewVersions(ClusterCase):
         def keyed(step, field):
             return lambda flow: step(flow.stream(self.input).select_key(ms.field(field)))
 
-        self.tool("produce", self.input, stdin='{"user": "a", "shop": "b", "n": 1}\n')
+        self.tool("produce", self.input, stdin='{"user": "a", "shop": "b", "n": 2}\n')
         for number, step in enumerate([counting, lambda stream: stream.map_values(ms.field("n")).to_table("s")]):
             self.name += str(number)
-            self.run_until(keyed(step, "user"), {"a": 1})
+            self.run_until(keyed(step, "user"), {"a": number + 1})
             self.refusal(keyed(step, "shop"))
 
     def follow(self, advice, command):
