@@ -113,7 +113,7 @@ class python_hooks final : public streams::interpreter_hooks {
 python_topology make_topology(bool has_canonical_keys, std::int64_t edition, std::optional<bool> watermarks,
                               std::optional<bool> load_tables_first, std::optional<bool> require_grace,
                               std::optional<bool> require_repartition, std::optional<bool> refuse_future_times,
-                              std::optional<bool> repartition_joins) {
+                              std::optional<bool> repartition_joins, std::optional<bool> derive_names) {
   python_topology out{std::make_shared<streams::topology>(), std::make_shared<std::atomic<bool>>(false)};
   const auto hooks = std::make_shared<python_hooks>();
   if (!has_canonical_keys) hooks->fix_key_form(false);
@@ -124,7 +124,8 @@ python_topology make_topology(bool has_canonical_keys, std::int64_t edition, std
                                         .require_grace = require_grace,
                                         .require_repartition = require_repartition,
                                         .refuse_future_times = refuse_future_times,
-                                        .repartition_joins = repartition_joins});
+                                        .repartition_joins = repartition_joins,
+                                        .derive_names = derive_names});
   return out;
 }
 

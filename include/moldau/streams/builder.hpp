@@ -50,6 +50,9 @@ struct builder_options {
   /// With watermarks, joins and cogroups read their topics through repartition topics. So those topics may have any
   /// partitioners and any numbers of partitions.
   std::optional<bool> repartition_joins = {};
+  /// The stores and internal topics of joins, `to_table` and `suppress` are named after the names that you have given
+  /// to them or to their tables, instead of their positions. So they stay when you add an earlier step.
+  std::optional<bool> derive_names = {};
 };
 
 /// For the constructor of `builder`. An unknown edition is a mistake of the topology.

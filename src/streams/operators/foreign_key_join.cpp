@@ -15,6 +15,7 @@
 #include "streams/operators/table_state.hpp"
 #include "streams/operators/windowed_tables.hpp"
 #include "streams/runtime/task/failures.hpp"
+#include "streams/topology/derived_names.hpp"
 #include "streams/topology/topology_parts.hpp"
 
 /// A left row subscribes to its right row through a topic that is partitioned like the right table. The right side
@@ -359,7 +360,7 @@ processor_supplier supply_from_plan(foreign_key_plan_ptr plan) {
 
 /// Kafka's names, in the order in which they use up numbers.
 struct foreign_key_names {
-  foreign_key_names(topology& in, const std::string& step) {
+  foreign_key_names(topology& in, const std::string& step, const std::string& result_store) {
     const auto name = [&](std::string_view prefix, std::string_view suffix) {
       return name_step(in, prefix, step.empty() ? "" : fmt::format("{}{}", step, suffix));
     };
@@ -378,6 +379,9 @@ struct foreign_key_names {
     response_source = name("KTABLE-SOURCE-", "-subscription-response-source");
     resolver = name("KTABLE-FK-JOIN-SUBSCRIPTION-RESPONSE-RESOLVER-PROCESSOR-", "-subscription-response-resolver");
     output = name("KTABLE-FK-JOIN-OUTPUT-", "-result");
+    subscription_topic = derive_name(in.parts(), subscription_topic, result_store, "-subscription-registration-topic");
+    store = derive_name(in.parts(), store, result_store, "-subscription-store");
+    response_topic = derive_name(in.parts(), response_topic, result_store, "-subscription-response-topic");
   }
 
   std::string subscription_topic, sender, subscription_sink, subscription_source, store, keeper, responder, notifier,
@@ -409,7 +413,7 @@ sink_spec response_sink_of(const std::string& topic) {
 table_position join_by_foreign_key(const table_position& left, const table_position& right, foreign_key_join join,
                                    const store_options& options) {
   topology& in = *left.at.in;
-  const foreign_key_names names(in, options.step);
+  const foreign_key_names names(in, options.step, options.name);
   if (left.at.in != right.at.in) in.add_mistake("a join needs streams and tables of one builder");
   if (!left.at.value || !right.at.value) {
     in.add_mistake(fmt::format("{}: a foreign-key join needs serdes for the values of both tables", names.output));

@@ -14,6 +14,7 @@
 #include "streams/state/saturated.hpp"
 #include "streams/state/timed_store.hpp"
 #include "streams/state/unmatched_records.hpp"
+#include "streams/topology/derived_names.hpp"
 #include "streams/topology/edition.hpp"
 #include "streams/topology/time_flow.hpp"
 #include "streams/topology/topology_parts.hpp"
@@ -119,7 +120,7 @@ class joining_side final : public processor {
     const join_side other = is_left_ ? join_side::right : join_side::left;
     bool is_alone = true;
     partners_->walk(key, from_ms, to_ms, [&](bytes_view, std::int64_t time_ms, bytes_view value, std::int64_t) {
-      is_alone = false;
+      if (std::exchange(is_alone, false)) report_closed_partner(time_ms, in.timestamp_ms);
       if (kept_ != nullptr) {
         kept_->remove(other, time_ms, key, in.timestamp_ms);
         has_matched_first_ |= time_ms == kept_->first_ms();
@@ -136,6 +137,15 @@ class joining_side final : public processor {
     // Kafka Streams leaves the grace period out here, and so reports no partner while one may still come.
     if (add_saturated(to_ms, join_->windows.grace_ms) < kept_->time_ms()) return forward_alone(in);
     kept_->keep(side_, in.timestamp_ms, key, *value_.write(in.value), in.timestamp_ms);
+  }
+
+  /// The earliest partner may already have been sent without a match.
+  void report_closed_partner(std::int64_t partner_ms, std::int64_t timestamp_ms) {
+    const bool may_partner_stay_alone =
+        join_->kind == join_kind::outer || (join_->kind == join_kind::left && !is_left_);
+    const std::int64_t open_ms = add_saturated(back_ms_, join_->windows.grace_ms);
+    if (may_partner_stay_alone && add_saturated(partner_ms, open_ms) < kept_->time_ms())
+      node_->note_late(late_kind::late_partner, kept_->time_ms() - timestamp_ms);
   }
 
   void update_hold() {
@@ -258,11 +268,13 @@ struct join_names {
     merge = name("KSTREAM-MERGE-", "-merge");
     left_store = (options.store.empty() ? left_number : options.store + this_end) + "-store";
     right_store = (options.store.empty() ? right_number : options.store + other_end) + "-store";
+    left_store = derive_name(in.parts(), left_store, options.step, this_end + "-store");
+    right_store = derive_name(in.parts(), right_store, options.step, other_end + "-store");
     if (!left_alone) return;
     const std::string number = left_number.substr(left_number.rfind('-'));
-    kept_store = options.store.empty() ? "KSTREAM-OUTERSHARED" + number
-                                       : options.store + (right_alone ? "-outer-shared-join" : "-left-shared-join");
-    kept_store += "-store";
+    const char* const kept_end = right_alone ? "-outer-shared-join-store" : "-left-shared-join-store";
+    kept_store = options.store.empty() ? "KSTREAM-OUTERSHARED" + number + "-store" : options.store + kept_end;
+    kept_store = derive_name(in.parts(), kept_store, options.step, kept_end);
   }
 
   std::string left_keeper;
@@ -289,10 +301,13 @@ flow_position join_streams(const flow_position& left, const flow_position& right
                                windows.before_ms, windows.after_ms, windows.grace_ms));
   }
   const serde_ptr common = common_key_serde({left, right});
-  const flow_position from_left =
-      gather_for_join(left, options.step.empty() ? left.node : options.step + "-left", common);
-  const flow_position from_right =
-      gather_for_join(right, options.step.empty() ? right.node : options.step + "-right", common);
+  const auto gather = [&](const flow_position& side, const std::string& ending) {
+    if (!side.key_changed) return side;
+    const std::string usual = options.step.empty() ? side.node : options.step + ending;
+    return gather_for_join(side, derive_name(in.parts(), usual, options.store, "-join" + ending), common);
+  };
+  const flow_position from_left = gather(left, "-left");
+  const flow_position from_right = gather(right, "-right");
   copartition(in, from_left.node, from_right.node);
   const join_names names(in, kind, options);
 

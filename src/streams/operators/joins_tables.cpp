@@ -1,4 +1,5 @@
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 
@@ -13,6 +14,7 @@
 #include "streams/operators/table_join.hpp"
 #include "streams/operators/table_state.hpp"
 #include "streams/operators/windowed_tables.hpp"
+#include "streams/topology/derived_names.hpp"
 #include "streams/topology/edition.hpp"
 #include "streams/topology/time_order.hpp"
 #include "streams/topology/topology_parts.hpp"
@@ -274,6 +276,19 @@ void warn_of_open_windows(topology_parts& parts, const std::string& node, const 
       node));
 }
 
+/// For the repartition topic before a join without a name, such as "orders-joins-customers".
+std::string name_join_input(const flow_position& left, const table_position& right) {
+  topology_parts& parts = left.in->parts();
+  if (!left.key_changed || !parts.derives_names || !parts.mistakes.empty()) return left.node;
+  const std::set<std::string> own = input_topics_of(parts, left.node);
+  const std::set<std::string> others = input_topics_of(parts, right.at.node);
+  const bool has_topics = !own.empty() && !others.empty();
+  const std::string base = fmt::format("{}-joins-{}", fmt::join(own, "-"), fmt::join(others, "-"));
+  // A topic's whole name has at most 249 characters.
+  constexpr std::size_t length_max = 120;
+  return derive_name(parts, left.node, has_topics && base.size() <= length_max ? base : "", "");
+}
+
 }  // namespace
 
 flow_position join_table(const flow_position& left, const table_position& right, value_joiner how, join_kind kind,
@@ -281,7 +296,8 @@ flow_position join_table(const flow_position& left, const table_position& right,
   topology& in = *left.in;
   check_builders(left, right.at);
   const bool may_miss = kind != join_kind::inner;
-  flow_position at = gather_for_join(left, name.empty() ? left.node : name, common_key_serde({left, right.at}));
+  flow_position at =
+      gather_for_join(left, name.empty() ? name_join_input(left, right) : name, common_key_serde({left, right.at}));
   copartition(in, at.node, right.at.node);
   load_joined_table_first(in, at.node, right.at.node);
   const std::string node = name_step(in, may_miss ? "KSTREAM-LEFTJOIN-" : "KSTREAM-JOIN-", std::move(name));

@@ -45,7 +45,16 @@ struct group_emptiness {
 };
 
 /// How a record has missed the result that it would have had in the order of time.
-enum class late_kind : std::uint8_t { dropped, out_of_order, later_aggregate, later_row, late_row, late_global_row };
+enum class late_kind : std::uint8_t {
+  dropped,
+  out_of_order,
+  later_aggregate,
+  later_row,
+  late_row,
+  late_global_row,
+  late_partner,
+  split_session
+};
 
 /// The part of a node's context that only the library's operators use.
 class operator_context : public context {
@@ -93,6 +102,8 @@ class operator_context : public context {
   [[nodiscard]] virtual std::int64_t timestamp_for_wall_clock(std::int64_t now_ms) = 0;
   /// As `drop`, for a record whose window has closed.
   virtual void drop_late(std::string_view why) = 0;
+  /// With watermarks, reports a record that counts, but has come too late for an earlier result.
+  virtual void note_late(late_kind kind, std::int64_t lateness_ms) = 0;
   /// A join with a table has found a row, or its deletion, that is this much later than the current record.
   virtual void note_later_row(std::int64_t lead_ms) = 0;
   /// An aggregate, a table or a processor already has a record of the current key that is this much later.

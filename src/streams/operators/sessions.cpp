@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "streams/operators/producer_jitter.hpp"
 #include "streams/operators/windowed_rows.hpp"
 #include "streams/state/saturated.hpp"
 
@@ -56,6 +57,10 @@ class session_aggregator final : public processor {
       what_.merge(*aggregate_, other_->get());
     }
     if (end_ms < closed_ms) return as_operator_context(here()).drop_late("its session has closed");
+    const bool begins_session = std::ranges::none_of(found_, [&](const auto& each) { return each.start_ms <= now; });
+    // A closed session may be within the gap, and the store may no longer have it.
+    if (begins_session && now - gap_ms_ < add_saturated(closed_ms, -producer_jitter_ms))
+      as_operator_context(here()).note_late(late_kind::split_session, clock_.time_ms() - now);
     if (!found_.empty()) order_.check(aggregate_->get(), end_ms, in);
     order_.end_record(in);
     // Before anything is removed: the function or the serde may refuse the record.

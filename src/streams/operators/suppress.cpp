@@ -12,6 +12,7 @@
 #include "streams/operators/windowed_tables.hpp"
 #include "streams/state/held_changes.hpp"
 #include "streams/state/saturated.hpp"
+#include "streams/topology/derived_names.hpp"
 #include "streams/topology/time_order.hpp"
 #include "streams/topology/topology_parts.hpp"
 
@@ -199,6 +200,14 @@ class suppressed_table final : public table_rows {
   serde_ptr key_;
 };
 
+/// The first store of the node, or of the nearest one before it. Empty if a source or a merge comes first.
+std::string find_store_before(const topology_parts& parts, const std::string& name) {
+  const auto node = parts.nodes.find(name);
+  if (node == parts.nodes.end()) return {};
+  if (!node->second.stores.empty()) return node->second.stores.front();
+  return node->second.parents.size() == 1 ? find_store_before(parts, node->second.parents.front()) : "";
+}
+
 }  // namespace
 
 table_position suppress_changes(const table_position& from, const suppression& until,
@@ -207,7 +216,9 @@ table_position suppress_changes(const table_position& from, const suppression& u
   const bool is_named = !name.empty();
   flow_position at = from.at;
   at.node = is_named ? std::move(name) : in.next_name("KTABLE-SUPPRESS-");
-  const std::string store = is_named ? at.node + "-store" : in.next_name("KTABLE-SUPPRESS-STATE-STORE-");
+  const std::string store =
+      derive_name(in.parts(), is_named ? at.node + "-store" : in.next_name("KTABLE-SUPPRESS-STATE-STORE-"),
+                  find_store_before(in.parts(), from.at.node), "-suppressed");
   std::optional<std::int64_t> grace_ms;
   std::int64_t size_ms = 0;
   for (const window_origin* windows : windows_above(in.parts(), from.at.node)) {

@@ -11,6 +11,7 @@
 #include "streams/state/deletion_times.hpp"
 #include "streams/state/read_only_store.hpp"
 #include "streams/state/replaced_rows.hpp"
+#include "streams/topology/derived_names.hpp"
 #include "streams/topology/time_order.hpp"
 #include "streams/topology/topology_parts.hpp"
 
@@ -386,7 +387,7 @@ table_position stream_to_table(const flow_position& from, const store_options& o
   topology& in = *from.in;
   const std::string node = name_step(in, "KSTREAM-TOTABLE-", options.step);
   store_spec store = name_table_store(in, "KSTREAM-TOTABLE-", options);
-  const flow_position gathered = gather_keys(from, node);
+  const flow_position gathered = gather_keys(from, derive_name(in.parts(), node, options.name, "-to-table"));
   flow_position at = gathered;
   at.node = node;
   table_position out = add_table_node(std::move(at), gathered.node, std::move(store), options);

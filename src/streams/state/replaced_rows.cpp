@@ -103,7 +103,9 @@ bool leading_table::takes_later_row(bytes_view key, std::int64_t time_ms, std::i
   if (was_deleted(key, time_ms)) return is_written_before;
   const bool is_of_snapshot = row_ms <= history_->snapshot_until_ms;
   const bool has_expired = !is_of_snapshot && time_ms < retention_.timed_contents().oldest_ms;
-  if ((is_of_snapshot && has_changed) || has_expired || row_ms <= history_->gap_seen_ms)
+  // If the table had rows before the record, this one may be new, so that live traffic would have missed it.
+  const bool may_be_new = !is_written_before && earliest_change_ms_ < time_ms;
+  if ((is_of_snapshot && (has_changed || may_be_new)) || has_expired || row_ms <= history_->gap_seen_ms)
     history_->report(row_ms - time_ms);
   return is_of_snapshot || has_expired || is_written_before;
 }
@@ -135,6 +137,7 @@ bool leading_table::was_deleted(bytes_view key, std::int64_t time_ms) {
 void leading_table::put(bytes_view key, std::optional<bytes_view> value, std::int64_t timestamp_ms) {
   check_update(key, timestamp_ms, !value);
   const bool has_row = rows_.get(key, old_row_);
+  earliest_change_ms_ = std::min(earliest_change_ms_, timestamp_ms);
   if (history_) history_->highest_ms = std::max(history_->highest_ms, timestamp_ms);
   // In a replay, both stores may already have this update.
   if (has_row || !value) times_.last_replaced_ms = std::max(times_.last_replaced_ms, timestamp_ms);

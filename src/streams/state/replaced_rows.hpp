@@ -94,6 +94,8 @@ class leading_table final : public key_value_store, public row_lookups {
   std::int64_t start_ms_ = times_.wall_clock_ms();
 
   /// The lowest time of the lookups since the last expiry.
+  /// Of the changes that this instance has read since its start.
+  std::int64_t earliest_change_ms_ = INT64_MAX;
   std::int64_t oldest_lookup_ms_ = no_lookup_ms;
 
   /// By the wall clock.

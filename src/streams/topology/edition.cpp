@@ -25,6 +25,7 @@ struct edition_defaults {
   bool require_repartition = false;
   bool refuse_future_times = false;
   bool repartition_joins = false;
+  bool derive_names = false;
 };
 
 /// A released edition never changes. The first row is for programs without one.
@@ -37,10 +38,23 @@ constexpr std::array<edition_defaults, 2> editions{{
      .require_grace = true,
      .require_repartition = true,
      .refuse_future_times = true,
-     .repartition_joins = true},
+     .repartition_joins = true,
+     .derive_names = true},
 }};
 
-/// The topics of others whose records reach the node, also through internal topics.
+/// Whether the topic's tasks read another topic too, or are about to because `table_node` is being joined.
+bool meets_other_input(const topology_parts& parts, const std::string& topic, const std::string& table_node) {
+  return std::ranges::any_of(subtopologies_of(parts), [&](const subtopology& group) {
+    std::set<std::string> inputs;
+    for (const std::string& name : group.nodes) {
+      inputs.insert(parts.at(name).source.topics.begin(), parts.at(name).source.topics.end());
+    }
+    return inputs.contains(topic) && (inputs.size() > 1 || std::ranges::count(group.nodes, table_node) > 0);
+  });
+}
+
+}  // namespace
+
 std::set<std::string> input_topics_of(const topology_parts& parts, const std::string& node) {
   std::set<std::string> out;
   std::set<std::string> seen;
@@ -59,19 +73,6 @@ std::set<std::string> input_topics_of(const topology_parts& parts, const std::st
   return out;
 }
 
-/// Whether the topic's tasks read another topic too, or are about to because `table_node` is being joined.
-bool meets_other_input(const topology_parts& parts, const std::string& topic, const std::string& table_node) {
-  return std::ranges::any_of(subtopologies_of(parts), [&](const subtopology& group) {
-    std::set<std::string> inputs;
-    for (const std::string& name : group.nodes) {
-      inputs.insert(parts.at(name).source.topics.begin(), parts.at(name).source.topics.end());
-    }
-    return inputs.contains(topic) && (inputs.size() > 1 || std::ranges::count(group.nodes, table_node) > 0);
-  });
-}
-
-}  // namespace
-
 void choose_defaults(topology& in, const builder_options& options) {
   const auto* const edition = std::ranges::find(editions, options.edition, &edition_defaults::year);
   if (edition == editions.end()) {
@@ -85,6 +86,7 @@ void choose_defaults(topology& in, const builder_options& options) {
   parts.requires_repartition = options.require_repartition.value_or(edition->require_repartition);
   parts.refuses_future_times = options.refuse_future_times.value_or(edition->refuse_future_times);
   parts.repartitions_joins = options.repartition_joins.value_or(edition->repartition_joins);
+  parts.derives_names = options.derive_names.value_or(edition->derive_names);
   if (options.watermarks.value_or(edition->watermarks)) in.use_watermarks(default_idle_time);
 }
 

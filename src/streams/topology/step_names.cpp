@@ -35,10 +35,6 @@ constexpr std::array<std::pair<std::string_view, std::string_view>, 22> operator
     {"MERGE", "merge"},
 }};
 
-bool is_generated_name(std::string_view name) {
-  return name.contains("-000000");
-}
-
 /// The topic of others from which the node's first input comes.
 std::string first_topic_of(const topology_parts& parts, const node_spec& node) {
   if (!node.parents.empty()) return first_topic_of(parts, parts.at(node.parents.front()));
@@ -70,6 +66,10 @@ std::string describe_step(const topology_parts& parts, const node_spec& node) {
 }
 
 }  // namespace
+
+bool is_generated_name(std::string_view name) {
+  return name.contains("-000000");
+}
 
 step_descriptions describe_steps(const topology_parts& parts) {
   step_descriptions out;

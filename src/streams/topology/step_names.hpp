@@ -8,6 +8,9 @@
 
 namespace moldau::streams {
 
+/// Whether the name has the number of a step's position.
+[[nodiscard]] bool is_generated_name(std::string_view name);
+
 /// By the generated names of nodes: the step in the user's terms, such as "filter behind topic orders".
 using step_descriptions = std::map<std::string, std::string, std::less<>>;
 

@@ -213,11 +213,14 @@ struct topology_parts {
   bool requires_repartition = false;
   bool refuses_future_times = false;
   bool repartitions_joins = false;
+  bool derives_names = false;
   std::optional<bool> loads_tables_first;
   std::vector<std::string> mistakes;
   /// Likely mistakes, which the application and the driver log at their start.
   std::vector<std::string> warnings;
   std::int32_t next_number = 0;
+  /// By the numbered names that they replace. See `derive_name`.
+  std::map<std::string, std::string> derived_names;
   /// The arguments of `topology::use_watermarks`, `close_windows_by_wall_clock` and `send_late_records_to`.
   std::optional<std::int64_t> watermark_idle_ms;
   std::optional<std::int64_t> wall_clock_delay_ms;

@@ -12,6 +12,7 @@
 #include "streams/runtime/topics/offset_metadata.hpp"
 #include "streams/state/replaced_rows.hpp"
 #include "streams/state/waiting_records.hpp"
+#include "streams/topology/derived_names.hpp"
 #include "streams/topology/edition.hpp"
 
 namespace moldau::streams {
@@ -77,14 +78,35 @@ std::optional<std::string> find_former_name(const topology_parts& parts, const s
                                             const store_formats& committed) {
   constexpr std::size_t digits = 10;
   constexpr std::int32_t removed_steps_max = 200;
-  const std::size_t at = store.name.find("-000000");
-  if (at == std::string::npos) return std::nullopt;
   store_spec former = store;
+  former.name = usual_name_of(parts, store.name);
+  const std::size_t at = former.name.find("-000000");
+  if (at == std::string::npos) return std::nullopt;
   for (std::int32_t number = 0; number < parts.next_number + removed_steps_max; ++number) {
     former.name.replace(at + 1, digits, fmt::format("{:010}", number));
     if (!parts.stores.contains(former.name) && mentions_store(committed, former)) return former.name;
   }
   return std::nullopt;
+}
+
+result<void> refuse_derived_name(const application_plan& plan, const std::string& former, const std::string& now) {
+  return fail(errc::invalid_argument,
+              fmt::format("{} is now called {}, so its state would be lost. A program that has only taken the edition "
+                          "goes on with {} in its builder. Otherwise undo the change, or stop all instances and run "
+                          "`moldau streams reset {} --execute`",
+                          former, now, spell_disabled(plan.parts(), "derive_names"), plan.application_id));
+}
+
+/// The commits of a repartition topic hold the times of the steps behind it.
+result<void> check_derived_topics(const application_plan& plan, const std::set<std::string>& read_topics) {
+  for (const auto& [usual, derived] : plan.parts().derived_names) {
+    if (!plan.parts().is_internal(derived + "-repartition")) continue;
+    const std::string former = fmt::format("{}-{}-repartition", plan.application_id, usual);
+    const std::string now = plan.topic_in_cluster(derived + "-repartition");
+    if (read_topics.contains(former) && !read_topics.contains(now))
+      return refuse_derived_name(plan, "topic " + former, now);
+  }
+  return {};
 }
 
 /// A step's times are committed with its task's input, so they would be lost if a repartition topic came in between.
@@ -201,6 +223,7 @@ result<void> check_new_stores(const application_plan& plan, const application_op
   std::set<std::string> written_topics = existing_topics;
   const std::set<std::string> unwritten_topics = find_unwritten_topics(plan, commits);
   MOLDAU_TRY(check_new_input_copies(plan, unwritten_topics, commits, formats));
+  MOLDAU_TRY(check_derived_topics(plan, read_topics));
   for (const std::string& topic : unwritten_topics) {
     last_read_topics.erase(topic);
     written_topics.erase(topic);
@@ -230,6 +253,7 @@ result<void> check_new_stores(const application_plan& plan, const application_op
     const std::optional<std::string> topic = find_read_input(plan, name, read_topics, existing_topics);
     if (!topic) continue;
     if (const std::optional<std::string> former = find_former_name(plan.parts(), store, formats)) {
+      if (usual_name_of(plan.parts(), name) != name) return refuse_derived_name(plan, "store " + *former, name);
       return fail(errc::invalid_argument,
                   fmt::format("store {} is now called {}, because it has no name of its own and the steps before it "
                               "have changed, so its rows would be lost. "

@@ -156,6 +156,10 @@ void task_node::report_exception() {
   }
 }
 
+void task_node::note_late(late_kind kind, std::int64_t lateness_ms) {
+  if (task_.parts_.watermark_idle_ms) task_.around_.count_late(spec_.name, kind, lateness_ms);
+}
+
 void task_node::note_later_row(std::int64_t lead_ms) {
   const bool is_global = spec_.joined_table.empty();
   if (is_global || spec_.order.reports_later_rows) task_.around_.count_late(spec_.name, late_kind::later_row, lead_ms);

@@ -58,6 +58,7 @@ class task_node : public operator_context {
   [[nodiscard]] std::int64_t timestamp_for_wall_clock(std::int64_t now_ms) final;
   void drop_late(std::string_view why) final;
   [[nodiscard]] std::int64_t first_start_ms() const final { return task_.first_start_ms_; }
+  void note_late(late_kind kind, std::int64_t lateness_ms) final;
   void note_later_row(std::int64_t lead_ms) final;
   void note_later_aggregate(std::int64_t lead_ms) final;
   [[nodiscard]] bool reports_later_aggregates() const final;

@@ -76,6 +76,17 @@ std::string describe_late_records(late_kind kind, const std::string& number, std
           "with table(), and call select_key() before the join. If rows may be written after their records, give each "
           "record a key of its own, call to_table(), and join the two tables by the foreign key",
           number, lateness_ms);
+    case late_kind::late_partner:
+      return fmt::format(
+          "got {} after the partner's window had closed, up to {} ms late. That partner may have two results: one "
+          "without a match, and then the joined one. Give the join a grace period that covers the delay between its "
+          "inputs, or let the reader keep each key's last result. {}",
+          number, lateness_ms, mixed_input_remedy);
+    case late_kind::split_session:
+      return fmt::format(
+          "got {} after the grace period, up to {} ms late. Such a record counts, but can't extend a session that has "
+          "closed, so one session may have become two. Give the sessions a grace period that covers the disorder. {}",
+          number, lateness_ms, mixed_input_remedy);
   }
   return {};
 }

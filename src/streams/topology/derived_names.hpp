@@ -1,0 +1,20 @@
+#pragma once
+
+#include <string>
+#include <string_view>
+
+#include "streams/topology/topology_parts.hpp"
+
+namespace moldau::streams {
+
+/// A name for a store or an internal topic that doesn't depend on the step's position: `base` and `ending`.
+///
+/// Returns `usual` without `builder_options::derive_names`, if `usual` has no number, if `base` is empty or has one, or
+/// if another step has taken the name. The caller still uses up its numbers, so that the other steps keep theirs.
+[[nodiscard]] std::string derive_name(topology_parts& parts, const std::string& usual, std::string_view base,
+                                      std::string_view ending);
+
+/// The name that a store would have without `builder_options::derive_names`.
+[[nodiscard]] std::string usual_name_of(const topology_parts& parts, const std::string& store);
+
+}  // namespace moldau::streams
