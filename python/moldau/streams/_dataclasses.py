@@ -17,7 +17,8 @@ from decimal import Decimal
 from typing import Any, NamedTuple
 
 from ._annotations import has_pydantic_metadata, record_class, root_model_of, type_hints
-from ._forms import input_name, input_names, is_model, is_named_tuple, lost_members, refuse_loss
+from ._forms import (input_name, input_names, is_model, is_named_tuple, lost_members, refuse_loss,
+                     warn_of_undeclared_members)
 from ._models import output_form, read_model, read_stored_model, stored_form
 from ._numbers import JsonNumber, exact, from_numpy, is_float
 
@@ -156,6 +157,7 @@ def _of_dataclass(annotation: Any, known: Converters) -> Converter:
         plain = {name: convert(name, member.write, getattr(value, name)) for name, member in members.items()}
         if has_post_init:
             check_post_init(value, plain)
+        warn_of_undeclared_members(value, plain)
         return plain
 
     def check_post_init(value: Any, plain: dict[str, Any]) -> None:
@@ -498,7 +500,9 @@ def has_changing_defaults(kind: Any, outer: tuple[Any, ...] = ()) -> bool:
 def plain_form(value: Any) -> Any:
     """For a value that leaves the application, and so needn't come back with its type."""
     if dataclasses.is_dataclass(value) and not isinstance(value, type):
-        return {each.name: getattr(value, each.name) for each in dataclasses.fields(value)}
+        plain = {each.name: getattr(value, each.name) for each in dataclasses.fields(value)}
+        warn_of_undeclared_members(value, plain)
+        return plain
     if is_model(type(value)):
         return output_form(value)
     if (number := from_numpy(value)) is not value:

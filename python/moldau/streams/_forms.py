@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import dataclasses
+import functools
+import logging
 import sys
 from collections.abc import Callable, Mapping
 from typing import Any
@@ -52,6 +54,25 @@ def members_of(value: Any) -> Mapping[str, Any]:
     if dataclasses.is_dataclass(value):
         return {each.name: getattr(value, each.name) for each in dataclasses.fields(value)}
     return value._asdict() if is_named_tuple(type(value)) else {}
+
+
+def warn_of_undeclared_members(value: Any, written: Mapping[str, Any]) -> None:
+    """Of a dataclass: the attributes that a step has set, but that aren't fields."""
+    attributes = getattr(value, "__dict__", ())
+    kind: type = type(value)
+    if len(attributes) > len(written):
+        for name in attributes:
+            if name not in written:
+                _warn_of_undeclared_member(kind, name)
+
+
+@functools.lru_cache(maxsize=1024)
+def _warn_of_undeclared_member(kind: type, name: str) -> None:
+    """The class itself sets private attributes, cached properties and those of `__post_init__`, also after a read."""
+    own_names = getattr(getattr(getattr(kind, "__post_init__", None), "__code__", None), "co_names", ())
+    if not (name.startswith("_") or hasattr(kind, name) or name in own_names):
+        logging.getLogger("moldau.streams").warning(
+            "%s.%s isn't written, because the dataclass doesn't declare it: add it as a field", kind.__name__, name)
 
 
 def rebuild(value: Any, plain: Any, change: Callable[[Any, Any], Any]) -> Any:

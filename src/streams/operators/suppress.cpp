@@ -216,9 +216,11 @@ table_position suppress_changes(const table_position& from, const suppression& u
   const bool is_named = !name.empty();
   flow_position at = from.at;
   at.node = is_named ? std::move(name) : in.next_name("KTABLE-SUPPRESS-");
+  const std::string table_store = find_store_before(in.parts(), from.at.node);
   const std::string store =
-      derive_name(in.parts(), is_named ? at.node + "-store" : in.next_name("KTABLE-SUPPRESS-STATE-STORE-"),
-                  find_store_before(in.parts(), from.at.node), "-suppressed");
+      derive_name(in.parts(), is_named ? at.node + "-store" : in.next_name("KTABLE-SUPPRESS-STATE-STORE-"), table_store,
+                  "-suppressed");
+  if (!table_store.empty()) in.parts().stores_with_held_results.insert(table_store);
   std::optional<std::int64_t> grace_ms;
   std::int64_t size_ms = 0;
   for (const window_origin* windows : windows_above(in.parts(), from.at.node)) {

@@ -72,6 +72,7 @@ table_position windowed_table_at(const std::shared_ptr<topology>& in, const std:
     added->second.windows = origin;
     added->second.closes_windows = plan.size_ms != unlimited_windows::size_ms;
     if (what.emits_on_close) {
+      in->parts().stores_with_held_results.insert(state->store);
       added->second.result_delay_ms = add_saturated(plan.size_ms, plan.wait_ms);
     } else {
       added->second.results = {.store = state->store, .key = what.result_key, .value = what.how.value};

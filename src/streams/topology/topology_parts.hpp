@@ -192,6 +192,8 @@ struct topology_parts {
   std::map<std::string, store_contents, std::less<>> contents;
   /// By the name of a window or session store that a join reads.
   std::map<std::string, std::vector<window_holder>, std::less<>> window_holders;
+  /// The stores of aggregates and tables with `emit_on_close`, or before `suppress`.
+  std::set<std::string> stores_with_held_results;
   /// The stores in which records wait for their batch.
   std::set<std::string> batch_stores;
   std::map<std::string, internal_topic, std::less<>> internal_topics;

@@ -150,5 +150,22 @@ class Messages(unittest.TestCase):
             ms.Builder(edition=2027).stream("in").group_by_key().aggregate(Totals(), lambda totals, v: totals, "totals")
         self.assertRegex("".join(logs.output), r"^[^.]*\.streams:state doesn't keep Totals.total,[^.]*$")
 
+    def test_an_attribute_that_the_dataclass_lacks_is_named_once(self):
+        @dataclass
+        class Order:
+            cents: int
+
+            def __post_init__(self):
+                self.euros = self.cents / 100
+
+        def enrich(cents):
+            order = Order(cents)
+            order.country = "CZ"
+            return order
+
+        with self.assertLogs("moldau.streams") as logs:
+            self.assertEqual(run(lambda flow, s: s.map_values(enrich), [1, 2]), [{"cents": 1}, {"cents": 2}])
+        self.assertEqual([line.split(":")[2].split(",")[0] for line in logs.output], ["Order.country isn't written"])
+
     def test_repartition_takes_its_partitions_by_position(self):
         self.assertEqual(run(lambda flow, s: s.repartition("orders", 4), [1]), [1])

@@ -504,6 +504,24 @@ TEST_P(Watermarks, TheWallClockWaitsForTheProducersAfterAnOutage) {
   expect_results(2, "60");
 }
 
+TEST_P(Watermarks, TheWallClockAlsoWaitsAfterAnOutageThatIsHardlyLongerThanTheIdleTime) {
+  flow_.use_watermarks(10s);
+  flow_.close_windows_by_wall_clock(5s);
+  write_results(by_shop().group_by_key().windowed(sessions(3s)).emit_on_close().count());
+  start();
+  start_ms_ = cluster_.wall_ms();
+  for (int second = 0; second < 20; ++second) {
+    cluster_.live(1s);
+    write_all(second, second + 1);
+  }
+  // At-least-once would repeat the records that it hasn't committed.
+  cluster_.live(200ms);
+  cluster_.brokers().at(0).host().pause(11s);
+  cluster_.live(20s);
+  write_all(20, 40);
+  expect_results(2, "120");
+}
+
 INSTANTIATE_TEST_SUITE_P(Guarantees, Watermarks, ::testing::Values("at_least_once", "exactly_once_v2"),
                          [](const auto& each) { return text(each.param); });
 

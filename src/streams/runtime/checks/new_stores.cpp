@@ -237,6 +237,14 @@ result<void> check_new_stores(const application_plan& plan, const application_op
   for (const auto& [name, store] : plan.parts().stores) {
     if (!store.logged || !store.source_topic.empty() || plan.parts().batch_stores.contains(name)) continue;
     if (holds_replaced_rows(store) || holds_waiting_records(store)) continue;
+    if (has_stopped_holding_results(plan.parts(), store, formats)) {
+      options.client.log(
+          client::log_severity::warn,
+          fmt::format("store {} no longer holds its results back, as with emit_on_close or suppress. The results that "
+                      "the last version still held are sent only if their rows change again. To get them all, stop "
+                      "all instances and run `moldau streams reset {} --execute`",
+                      name, plan.application_id));
+    }
     if (mentions_store(formats, store)) {
       // Commits name the written topics since they name the ends of changelogs.
       if (committed_changelog_end(name, formats) == 0) continue;

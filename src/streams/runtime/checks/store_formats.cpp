@@ -104,6 +104,10 @@ std::uint32_t field_key(const store_spec& store) {
   return operator_key(store.name + " field");
 }
 
+std::uint32_t held_results_key(const store_spec& store) {
+  return operator_key(store.name + " held results");
+}
+
 std::uint32_t steps_key(const store_spec& store) {
   return operator_key(store.name + " steps");
 }
@@ -285,6 +289,7 @@ store_formats formats_of(const topology_parts& parts, const std::vector<const st
       out[steps_key(*store)] = operator_key(steps);
     add_table_topics(parts, *store, out);
     if (!store->logged) out[unlogged_key(*store)] = 0;
+    if (parts.stores_with_held_results.contains(store->name)) out[held_results_key(*store)] = 0;
     if (const auto contents = parts.contents.find(store->name); contents != parts.contents.end()) {
       out[contents_key(*store)] = contents_number(parts, contents->second);
       out[key_form_key(*store)] = key_form_number(parts, contents->second);
@@ -303,6 +308,10 @@ bool has_canonical_keys(const store_formats& committed) {
 
 bool mentions_store(const store_formats& committed, const store_spec& store) {
   return committed.contains(format_key(store));
+}
+
+bool has_stopped_holding_results(const topology_parts& parts, const store_spec& store, const store_formats& committed) {
+  return committed.contains(held_results_key(store)) && !parts.stores_with_held_results.contains(store.name);
 }
 
 bool has_changed_steps(const topology_parts& parts, const store_spec& store, const store_formats& committed) {

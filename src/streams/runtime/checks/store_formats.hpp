@@ -25,6 +25,10 @@ namespace moldau::streams {
 
 [[nodiscard]] bool mentions_store(const store_formats& committed, const store_spec& store);
 
+/// Whether a commit was made with `emit_on_close` or `suppress` for the store, and the program now has neither.
+[[nodiscard]] bool has_stopped_holding_results(const topology_parts& parts, const store_spec& store,
+                                               const store_formats& committed);
+
 /// Whether a commit was made with other steps before the store's aggregate, and the program hasn't accepted that.
 [[nodiscard]] bool has_changed_steps(const topology_parts& parts, const store_spec& store,
                                      const store_formats& committed);

@@ -430,6 +430,7 @@ void live_task::note_ends(const std::map<topic_partition, partition_end>& ends, 
       // Without a lag, only the markers of transactions lie behind the fetched records.
       end = lag == 0 ? queue.next_fetched() : found->second.end;
     }
+    if (end && may_follow_wall_clock(queue)) watermarks_->note_answer(*queue.progress);
     if (moves_timer_clock(queue)) watermarks_->note_end(*queue.progress, end, wall_ms);
     if (is_quiet(queue)) watermarks_->note_lag(*queue.progress, lag, wall_ms);
   }

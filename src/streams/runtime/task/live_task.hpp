@@ -97,7 +97,9 @@ class live_task final : task_surroundings {
   /// windows.
   void tick(rt::time_point now);
   /// With watermarks: whether the brokers must be asked for the partition's end.
-  [[nodiscard]] bool needs_end(const task_queue& queue) const { return is_quiet(queue) || moves_timer_clock(queue); }
+  [[nodiscard]] bool needs_end(const task_queue& queue) const {
+    return is_quiet(queue) || moves_timer_clock(queue) || may_follow_wall_clock(queue);
+  }
   /// With watermarks. `ends` were requested from the brokers at this time of the wall clock.
   void note_ends(const std::map<topic_partition, partition_end>& ends, std::int64_t wall_ms);
   /// As `task::release_held_records`.
@@ -170,6 +172,9 @@ class live_task final : task_surroundings {
   }
   [[nodiscard]] bool moves_timer_clock(const task_queue& queue) const {
     return watermarks_->has_timer_clocks() && queue.progress->writers.empty();
+  }
+  [[nodiscard]] bool may_follow_wall_clock(const task_queue& queue) const {
+    return with_.plan.parts().wall_clock_delay_ms && queue.progress->writers.empty();
   }
   void process(task_queue& from, const record_view& record);
   [[nodiscard]] task_queue* choose_queue();

@@ -21,6 +21,11 @@
 namespace moldau::streams {
 namespace {
 
+constexpr const char* inherited_record_advice =
+    "\nThis record has already passed the steps before its internal topic. If an earlier version of the program wrote "
+    "it, let the failing step accept the old form too, or run that version until its input has been idle for a "
+    "minute. To set such records aside, send them to a dead-letter topic";
+
 /// No store's name has a space.
 std::string forwarded_clock_name(const node_spec& processor) {
   return processor.name + " forwarded";
@@ -512,6 +517,12 @@ void task::fail(error why) {
   failure_ = std::move(why);
 }
 
+bool task::has_passed_steps(std::string_view topic) const {
+  const auto from = std::ranges::find_if(inputs_, [&](const auto& each) { return each.second.topic == topic; });
+  return from != inputs_.end() && parts_.is_internal(from->first) &&
+         std::ranges::none_of(parts_.input_copies, [&](const auto& each) { return each.second == from->first; });
+}
+
 void task::refuse(failed_step at, std::string_view node, std::string_view why, errc code) {
   // After a failed store, say, the record isn't to blame.
   if (failure_) return;
@@ -537,7 +548,8 @@ void task::refuse(failed_step at, std::string_view node, std::string_view why, e
   }
   if (interpreter_ != nullptr) interpreter_->set_failed_record(nullptr);
   if (decided == on_error::fail) {
-    fail({errc::invalid_record, describe(record)});
+    const bool is_inherited = at != failed_step::write && record_ != nullptr && has_passed_steps(topic_);
+    fail({errc::invalid_record, describe(record) + (is_inherited ? inherited_record_advice : "")});
   } else if (decided == on_error::dead_letter) {
     result<void> sent =
         send_dead_letter(around_.output(), around_.dead_letter_topic(), record,

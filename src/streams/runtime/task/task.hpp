@@ -239,6 +239,8 @@ class task {
   [[nodiscard]] result<std::int64_t> extract_time(const input& from, const record_view& record) const;
   [[nodiscard]] std::function<void(std::int64_t by_ms)> reporter_of(const std::string& store, late_kind kind);
   void watch_joined_tables();
+  /// Whether the input is an internal topic whose records the program's steps have made.
+  [[nodiscard]] bool has_passed_steps(std::string_view topic) const;
   void keep_replaced_rows(const std::string& name, std::unique_ptr<state_store>& store);
   void release_records_of(const stop_listener& listener);
   /// Before a record of this input.

@@ -118,6 +118,7 @@ void watermarks::start() {
   if (!with_.started_tasks.insert(task_.id()).second) timers_paused_until_ = now + producers_recovery_time;
   for (auto& [topic, input] : inputs_) {
     input.answered_at = now;
+    input.confirmed_at = now;
     for (auto& [id, writer] : input.writers) writer.heard_at = now;
   }
   update();
@@ -184,14 +185,15 @@ void watermarks::note_lag(input_progress& input, std::optional<std::int64_t> lag
 }
 
 /// While the brokers didn't answer, the producers have kept their records too. They need some time to send them.
+void watermarks::note_answer(input_progress& input) const {
+  const rt::time_point now = with_.home.now();
+  if (now - std::exchange(input.confirmed_at, now) > outage_min)
+    input.wall_clock_paused_until = now + producers_recovery_time;
+}
+
 void watermarks::follow_wall_clock(input_progress& input, std::int64_t wall_ms) const {
   const std::optional<std::int64_t>& delay_ms = with_.plan.parts().wall_clock_delay_ms;
-  if (!delay_ms) return;
-  const rt::time_point now = with_.home.now();
-  if (now - std::max(std::exchange(input.confirmed_at, now), input.active_at + idle_) > outage_min) {
-    input.wall_clock_paused_until = now + producers_recovery_time;
-  }
-  if (now < input.wall_clock_paused_until) return;
+  if (!delay_ms || with_.home.now() < input.wall_clock_paused_until) return;
   input.wall_clock_ms = std::max(input.wall_clock_ms, add_saturated(wall_ms, -*delay_ms));
 }
 

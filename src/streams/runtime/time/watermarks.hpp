@@ -95,6 +95,9 @@ class watermarks {
   void note_caught_up() { caught_up_ms_ = with_.home.wall_ms(); }
   /// Whether the program has a processor, and so may have timers that need timer clocks.
   [[nodiscard]] bool has_timer_clocks() const { return has_timer_clocks_; }
+  /// The brokers have told the end of a partition that the wall clock may move. They are asked even while it has
+  /// traffic, because an outage may be over before the partition is idle.
+  void note_answer(input_progress& input) const;
   /// The end of one of the users' partitions at this time of the wall clock; none if the brokers haven't told it.
   void note_end(input_progress& input, std::optional<offset> end, std::int64_t wall_ms);
   /// The timer clock of the records that the task has taken from the input. `next` is the first offset that it hasn't.
