@@ -87,15 +87,19 @@ class LinkedPrograms(ClusterTest):
         self.new = releases.install_current(self.folder / "prefix")
 
     def test_the_libraries_keep_their_names_and_symbols(self):
-        def symbols(library):
+        def symbols(library, skips_weak_vtables):
             """Without the weak copies of inline functions, which every program has itself."""
             rows = [line.split() for line in run_step("llvm-nm-19", "-D", "--defined-only", library).splitlines()]
-            return {row[2] for row in rows if row[1] != "W"}
+            return {row[2] for row in rows
+                    if row[1] != "W" and not (skips_weak_vtables and row[1] == "V" and row[2].startswith("_ZTV"))}
 
+        # Such a build also has weak copies of the vtables of abstract classes, which the optimiser removes.
+        is_unoptimised = RELEASE.options == releases.UNOPTIMISED_DEBUG
         self.assertTrue(OLD.sonames())
         self.assertLessEqual(OLD.sonames(), self.new.sonames())
         for name in OLD.sonames():
-            self.assertEqual(symbols(OLD.libraries / name) - symbols(self.new.libraries / name), set(), name)
+            missing = symbols(OLD.libraries / name, is_unoptimised) - symbols(self.new.libraries / name, False)
+            self.assertEqual(missing, set(), name)
 
     def output_of(self, program, product, name):
         with mock.patch.dict(os.environ, MOLDAU_BIN=str(product.program)), self.broker_on(self.folder / name) as node:
