@@ -140,13 +140,15 @@ void measure_delay(const arguments& given) {
     so_far.count_input();
   });
   ms::application app = start_application(flow, given);
-  write_topic(given.text("bootstrap"), given.text("input"), [&](const record_sink& sink) {
+  const auto generate = [&](const record_sink& sink) {
     const pace due(1'000);
     for (std::int64_t i = 0; i < so_far.input_records; ++i) {
       due.wait_for(i);
       sink(std::to_string(i % 1'000), "v", now_ms<std::chrono::system_clock>());
     }
-  });
+  };
+  // No linger: batches as far apart as the commits would all arrive at one chance point between two commits.
+  write_topic(given.text("bootstrap"), given.text("input"), generate, 0);
   await_and_close(app, so_far);
   // The first half includes the application's start.
   delays_ms.erase(delays_ms.begin(), delays_ms.begin() + (std::ssize(delays_ms) / 2));

@@ -10,9 +10,9 @@
 namespace moldau::bench {
 
 void write_topic(const std::string& bootstrap, const std::string& topic,
-                 const std::function<void(const record_sink&)>& generate) {
+                 const std::function<void(const record_sink&)>& generate, int linger_ms) {
   auto options = value_or_give_up(client::producer_options::from_properties(
-      {{"bootstrap.servers", bootstrap}, {"batch.size", "131072"}, {"linger.ms", "100"}}));
+      {{"bootstrap.servers", bootstrap}, {"batch.size", "131072"}, {"linger.ms", std::to_string(linger_ms)}}));
   options.on_delivery = [](const client::delivery_report& done) {
     if (done.error != nullptr) give_up(done.error->message);
   };

@@ -21,7 +21,7 @@ using record_sink = std::function<void(std::string_view key, std::string_view va
 
 /// Writes the records that `generate` passes to its sink to partition 0, and waits for their acknowledgements.
 void write_topic(const std::string& bootstrap, const std::string& topic,
-                 const std::function<void(const record_sink&)>& generate);
+                 const std::function<void(const record_sink&)>& generate, int linger_ms = 100);
 /// Reads the committed records of partition 0, up to its present end.
 void read_topic(const std::string& bootstrap, const std::string& topic, const record_sink& sink);
 
