@@ -247,14 +247,13 @@ table_position add_aggregator(const flow_position& from, const std::string& node
   options.apply_to(spec);
   from.in->add_store(std::move(spec));
   const auto state = std::make_shared<table_state>(table_state{.store = store});
-  // Only with an edition, since the probe calls the program's function more often.
-  if (from.in->parts().is_exactly_once_by_default) state->probed_values = from.value;
+  if (from.in->parts().probes_aggregators) state->probed_values = from.value;
   from.in->add_processor(node, [how, state] { return std::make_unique<Aggregator>(how, *state); }, {from.node},
                          {store});
   const auto added = from.in->parts().nodes.find(node);
   if (std::is_same_v<Aggregator, table_aggregator> && added != from.in->parts().nodes.end()) {
     added->second.counts_group_members = {state, &state->counts_group_members};
-    if (from.in->parts().is_exactly_once_by_default) plan_time_order(*from.in);
+    if (from.in->parts().orders_table_updates) plan_time_order(*from.in);
   }
   return aggregated_table({.in = from.in, .node = node, .key = how.key, .value = how.value}, state);
 }

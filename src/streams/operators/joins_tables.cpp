@@ -390,7 +390,7 @@ table_position join_tables(const table_position& left, const table_position& rig
     added->second.joins_tables = true;
     added->second.joins_after_record = is_shared;
   }
-  if (in.parts().is_exactly_once_by_default) plan_time_order(in);
+  if (in.parts().orders_table_updates) plan_time_order(in);
   joined_table rows(join, state);
   // The sides know their earlier rows, while the store of two loaded tables' join may never have had them.
   const bool is_read_from_sides = in.parts().watermark_idle_ms && in.parts().loads_tables_first.value_or(false) &&

@@ -234,7 +234,7 @@ table_position aggregate_windows(const flow_position& from, std::string_view kin
   add_window_store(in, store, plan, retention_ms, input_delay_ms, options);
   const auto state =
       std::make_shared<windowed_state>(windowed_state{.store = store, .has_final_sessions = input_delay_ms > 0});
-  if (in.parts().is_exactly_once_by_default) state->probed_values = gathered.value;
+  if (in.parts().probes_aggregators) state->probed_values = gathered.value;
   in.add_processor(node, [what, state, make = plan.make_processor] { return make(what, *state); }, {gathered.node},
                    {store});
   return windowed_table_at(from.in, node, what, plan, state, {store});

@@ -18,9 +18,9 @@ std::string derive_name(topology_parts& parts, const std::string& usual, std::st
   return name;
 }
 
-std::string usual_name_of(const topology_parts& parts, const std::string& store) {
-  const auto found = std::ranges::find_if(parts.derived_names, [&](const auto& each) { return each.second == store; });
-  return found == parts.derived_names.end() ? store : found->first;
+std::string usual_name_of(const topology_parts& parts, const std::string& name) {
+  const auto found = std::ranges::find_if(parts.derived_names, [&](const auto& each) { return each.second == name; });
+  return found == parts.derived_names.end() ? name : found->first;
 }
 
 }  // namespace moldau::streams

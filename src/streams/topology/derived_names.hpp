@@ -14,7 +14,7 @@ namespace moldau::streams {
 [[nodiscard]] std::string derive_name(topology_parts& parts, const std::string& usual, std::string_view base,
                                       std::string_view ending);
 
-/// The name that a store would have without `builder_options::derive_names`.
-[[nodiscard]] std::string usual_name_of(const topology_parts& parts, const std::string& store);
+/// The name that a store or an internal topic would have without `builder_options::derive_names`.
+[[nodiscard]] std::string usual_name_of(const topology_parts& parts, const std::string& name);
 
 }  // namespace moldau::streams

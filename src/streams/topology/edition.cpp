@@ -6,7 +6,6 @@
 #include <array>
 #include <optional>
 #include <set>
-#include <vector>
 
 #include "moldau/streams/builder.hpp"
 #include "moldau/streams/table_joins.hpp"
@@ -26,6 +25,11 @@ struct edition_defaults {
   bool refuse_future_times = false;
   bool repartition_joins = false;
   bool derive_names = false;
+  bool order_table_updates = false;
+  bool keep_written_order = false;
+  bool probe_aggregators = false;
+  bool refuse_incomplete_stores = false;
+  bool check_processor_keys = false;
 };
 
 /// A released edition never changes. The first row is for programs without one.
@@ -39,7 +43,12 @@ constexpr std::array<edition_defaults, 2> editions{{
      .require_repartition = true,
      .refuse_future_times = true,
      .repartition_joins = true,
-     .derive_names = true},
+     .derive_names = true,
+     .order_table_updates = true,
+     .keep_written_order = true,
+     .probe_aggregators = true,
+     .refuse_incomplete_stores = true,
+     .check_processor_keys = true},
 }};
 
 /// Whether the topic's tasks read another topic too, or are about to because `table_node` is being joined.
@@ -55,24 +64,6 @@ bool meets_other_input(const topology_parts& parts, const std::string& topic, co
 
 }  // namespace
 
-std::set<std::string> input_topics_of(const topology_parts& parts, const std::string& node) {
-  std::set<std::string> out;
-  std::set<std::string> seen;
-  for (std::vector<std::string> next{node}; !next.empty();) {
-    const node_spec& each = parts.at(next.back());
-    next.pop_back();
-    if (!seen.insert(each.name).second) continue;
-    next.insert(next.end(), each.parents.begin(), each.parents.end());
-    for (const std::string& topic : each.source.topics) {
-      if (!parts.is_internal(topic)) out.insert(topic);
-      for (const auto& [name, writer] : parts.nodes) {
-        if (writer.sink.topic == topic && parts.is_internal(topic)) next.push_back(name);
-      }
-    }
-  }
-  return out;
-}
-
 void choose_defaults(topology& in, const builder_options& options) {
   const auto* const edition = std::ranges::find(editions, options.edition, &edition_defaults::year);
   if (edition == editions.end()) {
@@ -87,6 +78,11 @@ void choose_defaults(topology& in, const builder_options& options) {
   parts.refuses_future_times = options.refuse_future_times.value_or(edition->refuse_future_times);
   parts.repartitions_joins = options.repartition_joins.value_or(edition->repartition_joins);
   parts.derives_names = options.derive_names.value_or(edition->derive_names);
+  parts.orders_table_updates = edition->order_table_updates;
+  parts.keeps_written_order = edition->keep_written_order;
+  parts.probes_aggregators = edition->probe_aggregators;
+  parts.refuses_incomplete_stores = edition->refuse_incomplete_stores;
+  parts.checks_processor_keys = edition->check_processor_keys;
   if (options.watermarks.value_or(edition->watermarks)) in.use_watermarks(default_idle_time);
 }
 

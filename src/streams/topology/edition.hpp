@@ -1,7 +1,6 @@
 #pragma once
 
 #include <cstdint>
-#include <set>
 #include <string>
 #include <string_view>
 
@@ -19,8 +18,5 @@ namespace moldau::streams {
 /// For a join of a stream with a table: with `builder_options::load_tables_first`, calls `load_first` for the topics
 /// that the table's rows come from.
 void load_joined_table_first(topology& in, const std::string& stream_node, const std::string& table_node);
-
-/// The topics of others whose records reach the node, also through internal topics.
-[[nodiscard]] std::set<std::string> input_topics_of(const topology_parts& parts, const std::string& node);
 
 }  // namespace moldau::streams

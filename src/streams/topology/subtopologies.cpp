@@ -43,6 +43,24 @@ bool leads_to_wanted_null_keys(const topology_parts& parts, const std::string& f
 
 }  // namespace
 
+std::set<std::string> input_topics_of(const topology_parts& parts, const std::string& node) {
+  std::set<std::string> out;
+  std::set<std::string> seen;
+  for (std::vector<std::string> next{node}; !next.empty();) {
+    const node_spec& each = parts.at(next.back());
+    next.pop_back();
+    if (!seen.insert(each.name).second) continue;
+    next.insert(next.end(), each.parents.begin(), each.parents.end());
+    for (const std::string& topic : each.source.topics) {
+      if (!parts.is_internal(topic)) out.insert(topic);
+      for (const auto& [name, writer] : parts.nodes) {
+        if (writer.sink.topic == topic && parts.is_internal(topic)) next.push_back(name);
+      }
+    }
+  }
+  return out;
+}
+
 std::vector<subtopology> subtopologies_of(const topology_parts& parts) {
   std::map<std::string, std::size_t, std::less<>> numbers;
   for (const std::string& name : parts.order) numbers.emplace(name, numbers.size());

@@ -73,8 +73,7 @@ class order_planner {
       if (parts_.at(name).depends_on_order) plan_step(parts_.at(name));
       if (parts_.at(name).aggregates_in_order) plan_aggregate(parts_.at(name));
     }
-    // Only with an edition, since other programs would get a new store and a delay.
-    if (!parts_.is_exactly_once_by_default) return;
+    if (!parts_.orders_table_updates) return;
     for (const std::string& name : parts_.order) {
       const node_spec& node = parts_.at(name);
       if (node.joins_tables || node.counts_group_members || is_count_in_order(node)) plan_updates(node);
@@ -393,8 +392,8 @@ void set_aggregate_order(topology& in, const std::string& node, bool depends_on_
   const auto added = in.parts().nodes.find(node);
   if (added == in.parts().nodes.end()) return;
   const bool has_changed = std::exchange(added->second.aggregates_in_order, depends_on_order) != depends_on_order;
-  // With an edition, this count or an earlier one may wait too.
-  if (has_changed || in.parts().is_exactly_once_by_default) plan_time_order(in);
+  // This count or an earlier one may wait too.
+  if (has_changed || in.parts().orders_table_updates) plan_time_order(in);
 }
 
 }  // namespace moldau::streams

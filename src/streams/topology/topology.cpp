@@ -166,7 +166,7 @@ void topology::add_sink(std::string name, sink_spec what, std::vector<std::strin
   const bool is_output = !parts_->is_internal(what.topic);
   add_node(*parts_,
            {.name = std::move(name), .kind = node_kind::sink, .parents = std::move(parents), .sink = std::move(what)});
-  if (is_output && parts_->is_exactly_once_by_default) plan_time_order(*this);
+  if (is_output && parts_->orders_table_updates) plan_time_order(*this);
 }
 
 void topology::add_store(store_spec what) {

@@ -251,8 +251,7 @@ task_queue* live_task::choose_queue() {
       queue.empty_since.reset();
       if (order_ && order_->must_wait(queue)) continue;
       const std::int64_t time = queue.head_time_ms(*core_);
-      const bool is_written_first = oldest != nullptr && time == oldest_ms &&
-                                    with_.plan.parts().is_exactly_once_by_default &&
+      const bool is_written_first = oldest != nullptr && time == oldest_ms && with_.plan.parts().keeps_written_order &&
                                     written_order_of(*head, partition.partition).time_ms <
                                         written_order_of(*oldest->head(), partition.partition).time_ms;
       if (oldest == nullptr || time < oldest_ms || is_written_first) {
@@ -310,7 +309,7 @@ void live_task::finish_record() {
 
 void live_task::check_processor_keys() {
   const bool has_news = std::exchange(checked_records_, processed_) != processed_;
-  if (has_news && with_.plan.parts().is_exactly_once_by_default && has_sibling_tasks() && !failure())
+  if (has_news && with_.plan.parts().checks_processor_keys && has_sibling_tasks() && !failure())
     warn_of_shared_processor_keys(with_, id(), rows_);
 }
 
