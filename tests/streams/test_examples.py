@@ -40,7 +40,8 @@ class Examples(WithFolder):
         for name, printed in PRINTED.items():
             with self.subTest(name):
                 done = subprocess.run([Path(os.environ["MOLDAU_STREAMS_EXAMPLES"]) / f"streams_example_{name}",
-                                       broker.bootstrap], text=True, capture_output=True, timeout=60)
+                                       broker.bootstrap], text=True, capture_output=True, timeout=60,
+                                      env=os.environ | {"TMPDIR": str(self.folder)})
                 self.assertEqual((done.returncode, done.stdout), (0, printed), done.stderr)
 
     def test_the_pages_show_them_all_as_they_are(self):

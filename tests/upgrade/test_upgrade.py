@@ -103,8 +103,9 @@ class LinkedPrograms(ClusterTest):
 
     def output_of(self, program, product, name):
         with mock.patch.dict(os.environ, MOLDAU_BIN=str(product.program)), self.broker_on(self.folder / name) as node:
-            return subprocess.run([program, node.bootstrap], env=product.environment(), stdout=subprocess.PIPE, text=True,
-                                  timeout=120, check=True).stdout
+            # The examples keep their state in the temporary folder, under a fixed name.
+            return subprocess.run([program, node.bootstrap], env=product.environment() | {"TMPDIR": str(self.folder)},
+                                  stdout=subprocess.PIPE, text=True, timeout=120, check=True).stdout
 
     def test_the_guides_examples_print_the_same(self):
         for program in (RELEASE.linked(source) for source in RELEASE.programs if source != WORD_COUNT):

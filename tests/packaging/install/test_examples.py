@@ -28,7 +28,8 @@ class Installed(WithFolder):
         for component in ("client", "testing", "streams", "schema"):
             run("cmake", "--install", os.environ["MOLDAU_BUILD"], "--component", component, "--prefix", prefix)
         packages = next(prefix.rglob("pkgconfig"))
-        self.environment = {**os.environ, "PKG_CONFIG_PATH": str(packages), "LD_LIBRARY_PATH": str(packages.parent)}
+        self.environment = {**os.environ, "PKG_CONFIG_PATH": str(packages), "LD_LIBRARY_PATH": str(packages.parent),
+                            "TMPDIR": str(self.folder)}
 
     def flags(self, which, library):
         return run("pkg-config", which, f"moldau-{library}", env=self.environment).split()

@@ -71,4 +71,5 @@ class FetchContent(unittest.TestCase):
         build = self.build("g++-12", "-DMOLDAU_STREAMS=ON", f"-DCMAKE_CXX_FLAGS={flags}")
         with Node("moldau", build / "broker") as broker:
             self.assertEqual(run(build / "outside", broker.bootstrap, "fetched"), "answer = 42\n")
-            self.assertEqual(run(build / "word_count", broker.bootstrap), "to 1\nbe 1\nor 1\nnot 1\nto 2\nbe 2\n")
+            self.assertEqual(run(build / "word_count", broker.bootstrap, env=os.environ | {"TMPDIR": str(build)}),
+                             "to 1\nbe 1\nor 1\nnot 1\nto 2\nbe 2\n")

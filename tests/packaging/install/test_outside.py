@@ -93,7 +93,7 @@ class Outside(unittest.TestCase):
     def runs_streams(self, folder):
         """The guide's word count on a cluster of its own, and its test of a topology."""
         libraries = str(next(self.for_streams.rglob("libmoldau_streams.so")).parent)
-        environment = {**os.environ, "LD_LIBRARY_PATH": libraries}
+        environment = {**os.environ, "LD_LIBRARY_PATH": libraries, "TMPDIR": str(folder)}
         broker = Node("moldau", folder / "broker", {"moldau.admin.port": "-1"})
         self.addCleanup(broker.kill)
         broker.start()
