@@ -6,5 +6,8 @@ moldau_test_code(view_queries_tests PRECOMPILED)
 moldau_group_sources(view_queries_tests)
 set(common KIND unit SLOW NEEDS sql_engine)
 moldau_test(views.queries ${common} COMMAND view_queries_tests --gtest_brief=1)
-moldau_test(views.many_queries ${common} COMMAND view_queries_tests --gtest_filter=SeededViews.Equal*
-            ENVIRONMENT MOLDAU_VIEW_QUERIES=1000 TIMEOUT 3600)
+# With sanitizers, these queries take more than an hour. views.queries runs the first of them there.
+if(NOT MOLDAU_SANITIZE)
+  moldau_test(views.many_queries ${common} COMMAND view_queries_tests --gtest_filter=SeededViews.Equal*
+              ENVIRONMENT MOLDAU_VIEW_QUERIES=1000 TIMEOUT 3600)
+endif()
