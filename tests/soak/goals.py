@@ -21,7 +21,7 @@ TRANSACTIONS = "src/storage src/coord src/broker/transactions src/client/transac
 TIERING = "src/tiering src/object_store src/storage"
 
 SEEDS = {
-    "storm": Goal(0.15, f"{STORAGE} src/broker", 3000),
+    "storm": Goal(0.33, f"{STORAGE} src/broker", 3000),
     "power_cuts": Goal(0.13, STORAGE, 3000),
     "kills": Goal(0.27, STORAGE, 2000),
     "failing_disk": Goal(0.2, STORAGE, 3000),
@@ -52,7 +52,7 @@ SEEDS = {
     "client_network": Goal(0.14, "src/client", 500),
     "client_storm": Goal(0.11, "src/client", 1000),
     "streams": Goal(2.4, "src/streams include/moldau/streams", 200),
-    "timed_topologies": Goal(0.15, "src/streams include/moldau/streams", 2000),
+    "timed_topologies": Goal(0.39, "src/streams include/moldau/streams", 2000),
 }
 # Seeds beyond a scenario's count that have found a fault.
 REGRESSION_SEEDS = {"failing_disk": [5082, 5326, 5451], "operations": [5703, 5780]}
@@ -86,11 +86,11 @@ PARTS = {
     "cluster": Goal(360, "apps/moldau-sim"),
     "client": Goal(300, "include/moldau/client include/moldau/testing include/moldau_adapters docs/guide/examples "
                         "apps/moldau-sim examples tests/interop"),
-    "streams": Goal(200, "include/moldau/streams include/moldau/streams_testing docs/guide/streams/examples examples"),
-    "connect": Goal(600, "include/moldau/connect src/records"),
+    "streams": Goal(400, "include/moldau/streams include/moldau/streams_testing docs/guide/streams/examples examples"),
+    "connect": Goal(1200, "include/moldau/connect src/records"),
     "registry": Goal(60, "include/moldau/schema"),
     "console": Goal(150),
-    "cli": Goal(100, "apps/common apps/moldau src/copy src/records"),
+    "cli": Goal(2400, "apps/common apps/moldau src/copy src/records"),
     "tools": Goal(30, "dev tests/client/guide"),
     "kafka_suite": Goal(1000, "src/broker src/coord src/metadata src/raft src/replica src/security src/storage "
                               "tests/interop"),
