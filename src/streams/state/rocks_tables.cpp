@@ -1,6 +1,10 @@
 #include "streams/state/rocks_tables.hpp"
 
 #include <rocksdb/cache.h>
+#include <rocksdb/version.h>
+#if __has_include(<rocksdb/advanced_cache.h>)
+#include <rocksdb/advanced_cache.h>
+#endif
 
 #include <cstdint>
 #include <utility>
@@ -44,6 +48,12 @@ class pinning_factory final : public rocksdb::TableFactory {
                                                        rocksdb::WritableFileWriter* file) const override {
     return usual_->NewTableBuilder(options, file);
   }
+
+#if ROCKSDB_MAJOR > 9 || (ROCKSDB_MAJOR == 9 && ROCKSDB_MINOR >= 8)
+  [[nodiscard]] std::unique_ptr<rocksdb::TableFactory> Clone() const override {
+    return std::make_unique<pinning_factory>(*usual_->GetOptions<rocksdb::BlockBasedTableOptions>());
+  }
+#endif
 
  private:
   std::shared_ptr<rocksdb::Cache> cache_;
