@@ -44,7 +44,7 @@ class ProtobufHistory:
     def __init__(self, random, name):
         self.random = random
         self.names = (f"{name.lower()}{number}" for number in itertools.count())
-        self.messages, self.enums, self.versions = [], [], []
+        self.messages, self.enums, self.versions, self.files = [], [], [], []
         self.root = self.new_message(name, 0)
 
     def new_message(self, name, depth):
@@ -151,6 +151,7 @@ class ProtobufHistory:
             for one in message.fields:
                 one.published_names.add(one.names[-1])
         file = self.describe(keeps_removed=False)
+        self.files.append(file)
         self.versions.append(self.message_class(file))
         messages = [json_format.ParseDict(self.random_value(self.root, 0), self.versions[-1]()) for _ in range(4)]
         return base64.b64encode(file.SerializeToString()).decode(), [b"\0" + one.SerializeToString() for one in messages]
@@ -158,7 +159,8 @@ class ProtobufHistory:
     def read(self, version, payload):
         """The columns of a record: the newest version reads it, together with the fields that the record still had."""
         reader = self.message_class(self.describe(keeps_removed=True))
-        return self.columns(self.root, reader.FromString(payload[1:]), version)
+        # A version that only removes the latest additions gets the earlier one's id, so its records are the earlier one's.
+        return self.columns(self.root, reader.FromString(payload[1:]), self.files.index(self.files[version]))
 
     def columns(self, of, value, version):
         if isinstance(of, Enum):
