@@ -161,7 +161,8 @@ rt::task<result<std::string>> apply_edition(const worker_config& worker, const p
   const std::string owner = "__moldau_edition." + connector;
   const value key = value::map({{"began_with", "edition"}});
   const bool is_wanted = has_edition(worker, config);
-  if (is_wanted) MOLDAU_CO_TRY(co_await memory.catch_up());
+  // Catching up waits for open transactions, also for that of a killed task, which its successor has yet to fence.
+  if (is_wanted && memory.table().find(owner, key).is_null()) MOLDAU_CO_TRY(co_await memory.catch_up());
   const bool is_remembered = !memory.table().find(owner, key).is_null();
   const bool has_begun_with_edition = has_progress ? is_remembered : is_wanted;
   if (has_begun_with_edition != is_remembered) {

@@ -408,6 +408,28 @@ TEST_F(ExactlyOnceSource, ATaskWaitsForOffsetsBehindAnOpenTransaction) {
   EXPECT_THAT(committed(), ElementsAre("b", "c"));
 }
 
+TEST_F(ExactlyOnceSource, ATaskWithTheEditionFencesItsPredecessorBeforeItWaitsForOffsets) {
+  add({"a"});
+  create({{"moldau.edition", "2027"}});
+  ASSERT_TRUE(has_committed(1));
+  const topic_partition offsets = first_of("connect-offsets");
+  const producer_id other(777);
+  cluster_
+      .append(offsets, {.key = R"(["c",{"task":"0"}])",
+                        .value = R"({"next":2})",
+                        .producer_id = other,
+                        .producer_epoch = producer_epoch(0),
+                        .is_transactional = true})
+      .value();
+  const auto predecessor = cluster_.transaction("g-c-0").producer_epoch;
+  ASSERT_EQ(worker_->ask(post, "/connectors/c/tasks/0/restart").first, 204);
+  ASSERT_TRUE(eventually([&] { return cluster_.transaction("g-c-0").producer_epoch != predecessor; }));
+  cluster_.end_transaction(offsets, other, false).value();
+  add({"b"});
+  ASSERT_TRUE(has_committed(2));
+  EXPECT_THAT(committed(), ElementsAre("a", "b"));
+}
+
 TEST_F(ExactlyOnceSource, AnOwnOffsetsTopicIsInTheTransactionAndTheWorkersGetsACopy) {
   add({"a"});
   create({{"offsets.storage.topic", "own"}});
