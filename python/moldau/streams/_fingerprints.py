@@ -43,7 +43,8 @@ def _definitions_in(source: str) -> list[_Definition]:
 
 
 def _first_line(node: _Definition) -> int:
-    return min(each.lineno for each in (node, *getattr(node, "decorator_list", ())))
+    decorators = node.decorator_list if isinstance(node, ast.FunctionDef) else []
+    return min([node.lineno, *(each.lineno for each in decorators)])
 
 
 def _rank(node: _Definition, code: CodeType) -> tuple[int, int]:
