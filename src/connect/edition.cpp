@@ -109,6 +109,18 @@ std::vector<edition_default> find_defaults(const worker_config& worker, const pl
   return out;
 }
 
+std::string marker_owner(std::string_view connector) {
+  return fmt::format("__moldau_edition.{}", connector);
+}
+
+value marker_key() {
+  return value::map({{"began_with", "edition"}});
+}
+
+bool has_begun_with_edition(const offset_table& memory, std::string_view connector) {
+  return !memory.find(marker_owner(connector), marker_key()).is_null();
+}
+
 }  // namespace
 
 config_key edition_key() {
@@ -156,30 +168,35 @@ properties with_edition(const worker_config& worker, const plugin& type, propert
   return config;
 }
 
-rt::task<result<std::string>> apply_edition(const worker_config& worker, const plugin& type, std::string connector,
-                                            bool has_progress, offset_store& memory, properties& config) {
-  const std::string owner = "__moldau_edition." + connector;
-  const value key = value::map({{"began_with", "edition"}});
-  const bool is_wanted = has_edition(worker, config);
-  // Catching up waits for open transactions, also for that of a killed task, which its successor has yet to fence.
-  if (is_wanted && memory.table().find(owner, key).is_null()) MOLDAU_CO_TRY(co_await memory.catch_up());
-  const bool is_remembered = !memory.table().find(owner, key).is_null();
-  const bool has_begun_with_edition = has_progress ? is_remembered : is_wanted;
-  if (has_begun_with_edition != is_remembered) {
-    const value entry = has_begun_with_edition ? value::map({{"edition", "2027"}}) : value();
-    auto entries = memory.table().to_write(owner, {{key, entry}});
-    MOLDAU_CO_TRY(co_await memory.write(std::move(entries)));
+void apply_edition(const worker_config& worker, const plugin& type, properties& config) {
+  for (const edition_default& one : find_defaults(worker, type, config)) {
+    if (!one.changes_form) config.emplace(one.name, one.value);
   }
+}
+
+rt::task<result<void>> store_first_edition(const worker_config& worker, std::string connector, properties config,
+                                           bool has_progress, offset_store& memory) {
+  const bool is_wanted = has_edition(worker, config);
+  if (has_progress || is_wanted == has_begun_with_edition(memory.table(), connector)) co_return result<void>();
+  const value entry = is_wanted ? value::map({{"edition", "2027"}}) : value();
+  auto entries = memory.table().to_write(marker_owner(connector), {{marker_key(), entry}});
+  co_return co_await memory.write(std::move(entries));
+}
+
+std::string apply_edition_form(const worker_config& worker, const plugin& type, std::string_view connector,
+                               const offset_table& memory, properties& config) {
+  const bool may_change_form = has_begun_with_edition(memory, connector);
   std::vector<std::string> left_out;
   for (const edition_default& one : find_defaults(worker, type, config)) {
-    if (one.changes_form && !has_begun_with_edition) {
-      left_out.push_back(fmt::format("{}={}", one.name, one.value));
-    } else {
+    if (!one.changes_form) continue;
+    if (may_change_form) {
       config.emplace(one.name, one.value);
+    } else {
+      left_out.push_back(fmt::format("{}={}", one.name, one.value));
     }
   }
-  if (left_out.empty()) co_return std::string();
-  co_return fmt::format(
+  if (left_out.empty()) return {};
+  return fmt::format(
       "The connector began without the edition, so its records keep their form. To change that, add {} to it, or stop "
       "it and reset its offsets",
       fmt::join(left_out, " and "));

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <string>
+#include <string_view>
 
 #include "connect/plugins.hpp"
 #include "connect/stores/offsets.hpp"
@@ -21,12 +22,19 @@ namespace moldau::connect {
 [[nodiscard]] properties edition_defaults(const worker_config& worker, const plugin& type, const properties& config);
 [[nodiscard]] properties with_edition(const worker_config& worker, const plugin& type, properties config);
 
-/// Adds those settings to a task's `config`. A connector that began without an edition keeps the form of its records,
-/// so that its topic or target doesn't get two forms. The returned note then names the settings that are left out.
-///
-/// `has_progress`: the connector has stored offsets. `memory` keeps the names of those that began with an edition.
-[[nodiscard]] rt::task<result<std::string>> apply_edition(const worker_config& worker, const plugin& type,
-                                                          std::string connector, bool has_progress,
-                                                          offset_store& memory, properties& config);
+/// Adds those settings to a task's `config`, except the ones that change the form of its records.
+void apply_edition(const worker_config& worker, const plugin& type, properties& config);
+
+/// Stores in `memory` whether a connector without progress has an edition. `has_progress`: it has stored offsets.
+/// The caller must have caught up with those offsets and with `memory`.
+[[nodiscard]] rt::task<result<void>> store_first_edition(const worker_config& worker, std::string connector,
+                                                         properties config, bool has_progress, offset_store& memory);
+
+/// Adds the settings that change the form of the records, after `store_first_edition`. A connector that began without
+/// an edition keeps its form, so that its topic or target doesn't get two. The returned note then names the settings
+/// that are left out. Any thread.
+[[nodiscard]] std::string apply_edition_form(const worker_config& worker, const plugin& type,
+                                             std::string_view connector, const offset_table& memory,
+                                             properties& config);
 
 }  // namespace moldau::connect

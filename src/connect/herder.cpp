@@ -546,15 +546,9 @@ rt::task<void> herder::start_task(task_slot& slot, const configured_connector& a
     ready = co_await in_.topic_ids.catch_up();
   }
   if (ready) {
-    const bool has_progress = env.connector->kind == abi::plugin_kind::source
-                                  ? !slot.offsets->all().empty()
-                                  : !in_.topic_ids.table().all_of(topic_ids_owner(slot.id.connector)).empty();
-    auto note =
-        co_await apply_edition(in_.config, *env.connector, slot.id.connector, has_progress, in_.topic_ids, env.config);
-    if (note) {
-      env.edition_note = *std::move(note);
-    } else {
-      ready = std::unexpected(note.error());
+    apply_edition(in_.config, *env.connector, env.config);
+    if (!slot.is_exactly_once || env.connector->kind != abi::plugin_kind::source) {
+      ready = co_await settle_form(env, slot);
     }
   }
   slot.type = env.connector;
@@ -641,6 +635,16 @@ rt::task<void> herder::start_task(task_slot& slot, const configured_connector& a
   });
 }
 
+rt::task<result<void>> herder::settle_form(environment& env, const task_slot& slot) {
+  const std::string& name = slot.id.connector;
+  const bool has_progress = env.connector->kind == abi::plugin_kind::source
+                                ? !slot.offsets->all().empty()
+                                : !in_.topic_ids.table().all_of(topic_ids_owner(name)).empty();
+  MOLDAU_CO_TRY(co_await store_first_edition(in_.config, name, env.config, has_progress, in_.topic_ids));
+  env.edition_note = apply_edition_form(in_.config, *env.connector, name, in_.topic_ids.table(), env.config);
+  co_return result<void>();
+}
+
 void herder::connect_topic_ids(environment& env) {
   const std::string owner = topic_ids_owner(env.id.connector);
   env.stored_topic_id = [&table = in_.topic_ids.table(), owner](const value& key) { return table.find(owner, key); };
@@ -670,7 +674,19 @@ std::function<std::future<result<void>>()> herder::on_core(std::function<rt::tas
 void herder::connect_transactions(environment& env, const task_slot& slot) {
   env.admit = on_core(
       [this, name = slot.id.connector, version = slot.tasks_version] { return in_.admit_tasks(name, version); });
-  env.read_offsets = on_core([offsets = *slot.offsets] { return offsets.catch_up(); });
+  env.read_offsets = on_core([this, offsets = *slot.offsets, name = slot.id.connector, config = env.config] {
+    return read_committed_offsets(offsets, name, config);
+  });
+  env.apply_edition_form = [&memory = in_.topic_ids.table()](environment& of) {
+    of.edition_note = apply_edition_form(*of.worker, *of.connector, of.id.connector, memory, of.config);
+  };
+}
+
+rt::task<result<void>> herder::read_committed_offsets(source_offsets offsets, std::string connector,
+                                                      properties config) {
+  MOLDAU_CO_TRY(co_await offsets.catch_up());
+  co_return co_await store_first_edition(in_.config, std::move(connector), std::move(config), !offsets.all().empty(),
+                                         in_.topic_ids);
 }
 
 rt::task<void> herder::stop_task(task_slot& slot) {

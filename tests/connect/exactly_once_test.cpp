@@ -29,6 +29,8 @@ struct source_script {
   /// "line@offset", and "commit N" with the stored offset at that time.
   std::vector<std::string> heard;
   std::atomic<int> starts = 0;
+  /// At the last start. The edition sets it only for a connector that began with it.
+  std::atomic<bool> has_typed_values = false;
   /// While it is set, a poll of task 1 hangs, and ignores the request to stop.
   std::atomic<bool> hangs = false;
   std::atomic<bool> is_hanging = false;
@@ -61,6 +63,7 @@ class script_task final : public source_task {
       const std::lock_guard held(script_.mutex);
       if (next_ > 0 && next_ < script_.lines.size() && script_.lines[next_] == "abort") ++next_;
     }
+    script_.has_typed_values = with.flag("moldau.typed.values");
     ++script_.starts;
     return {};
   }
@@ -408,10 +411,18 @@ TEST_F(ExactlyOnceSource, ATaskWaitsForOffsetsBehindAnOpenTransaction) {
   EXPECT_THAT(committed(), ElementsAre("b", "c"));
 }
 
-TEST_F(ExactlyOnceSource, ATaskWithTheEditionFencesItsPredecessorBeforeItWaitsForOffsets) {
+/// The parameter: whether the connector has the edition from its beginning.
+class ExactlyOnceEdition : public ExactlyOnceSource, public ::testing::WithParamInterface<bool> {};
+INSTANTIATE_TEST_SUITE_P(Beginnings, ExactlyOnceEdition, ::testing::Bool());
+
+TEST_P(ExactlyOnceEdition, ATaskFencesItsPredecessorBeforeItWaitsForOffsets) {
+  const bool begins_with_edition = GetParam();
   add({"a"});
-  create({{"moldau.edition", "2027"}});
+  create({{"moldau.edition", begins_with_edition ? "2027" : "none"}});
   ASSERT_TRUE(has_committed(1));
+  create({{"moldau.edition", "2027"}, {"able", "true"}});
+  ASSERT_TRUE(eventually([&] { return script_.starts == 2; }));
+
   const topic_partition offsets = first_of("connect-offsets");
   const producer_id other(777);
   cluster_
@@ -428,6 +439,30 @@ TEST_F(ExactlyOnceSource, ATaskWithTheEditionFencesItsPredecessorBeforeItWaitsFo
   add({"b"});
   ASSERT_TRUE(has_committed(2));
   EXPECT_THAT(committed(), ElementsAre("a", "b"));
+  EXPECT_EQ(script_.has_typed_values, begins_with_edition);
+}
+
+TEST_F(ExactlyOnceSource, OffsetsBehindAnOpenTransactionShowThatTheConnectorBeganWithoutTheEdition) {
+  worker_ = start_worker();
+  const topic_partition offsets = first_of("connect-offsets");
+  const producer_id other(777);
+  cluster_
+      .append(offsets, {.key = R"(["c",{"task":"0"}])",
+                        .value = R"({"next":1})",
+                        .producer_id = other,
+                        .producer_epoch = producer_epoch(0),
+                        .is_transactional = true})
+      .value();
+  add({"a", "b"});
+  create({{"moldau.edition", "2027"}});
+  worker_->wait_for("/connectors/c/tasks/0/status",
+                    [](const json& one) { return one.value("trace", "").contains("open transactions"); });
+  cluster_.end_transaction(offsets, other, true).value();
+  ASSERT_TRUE(has_committed(1));
+  EXPECT_THAT(committed(), ElementsAre("b"));
+  EXPECT_FALSE(script_.has_typed_values);
+  worker_->wait_for("/connectors/c/tasks/0/status",
+                    [](const json& one) { return one.value("trace", "").contains("began without the edition"); });
 }
 
 TEST_F(ExactlyOnceSource, AnOwnOffsetsTopicIsInTheTransactionAndTheWorkersGetsACopy) {

@@ -78,6 +78,8 @@ struct environment {
   /// and there is no newer one, the second when all committed offsets have been read.
   std::function<std::future<result<void>>()> admit;
   std::function<std::future<result<void>>()> read_offsets;
+  /// Only for those sources, after `read_offsets`: completes `config` and sets `edition_note`.
+  std::function<void(environment&)> apply_edition_form;
 
   /// For the status, if the task doesn't get all defaults of its edition.
   std::string edition_note = {};

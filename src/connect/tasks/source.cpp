@@ -180,8 +180,23 @@ void source_runner::run() {
   if (!done && !env_.wishes->is_stopping()) env_.tell(task_state::failed, trace_of(done.error()));
 }
 
+result<void> source_runner::open_producer() {
+  MOLDAU_TRY_ASSIGN(auto options, env_.worker->producer_options(env_.id, env_.config, "connector-producer-"));
+  options.on_delivery = [this](const client::delivery_report& report) { take_report(report); };
+  // `hand_over` waits for room itself, so that it can report a stall and notice a stop.
+  options.when_full = client::when_full::fail;
+  if (transactions_) transactions_->configure(options);
+  MOLDAU_TRY_ASSIGN(producer_, client::producer::make(std::move(options)));
+  if (!transactions_) return {};
+  MOLDAU_TRY(transactions_->start(*producer_));
+  // The form depends on stored offsets, which can be read only after the predecessor is fenced.
+  env_.apply_edition_form(env_);
+  return {};
+}
+
 result<void> source_runner::open() {
   MOLDAU_TRY(errors_.start());
+  MOLDAU_TRY(open_producer());
   MOLDAU_TRY_ASSIGN(chain_, transform_chain::make(*env_.known, env_.config));
   MOLDAU_TRY_ASSIGN(key_, make_converter(env_, "key.converter"));
   MOLDAU_TRY_ASSIGN(value_, make_converter(env_, "value.converter"));
@@ -197,13 +212,6 @@ result<void> source_runner::open() {
     }
   }
   tolerates_sends_ = detail::trim(with.text("errors.tolerance")) == "all" && !has_dead_letter_topic_;
-  MOLDAU_TRY_ASSIGN(auto options, env_.worker->producer_options(env_.id, env_.config, "connector-producer-"));
-  options.on_delivery = [this](const client::delivery_report& report) { take_report(report); };
-  // `hand_over` waits for room itself, so that it can report a stall and notice a stop.
-  options.when_full = client::when_full::fail;
-  if (transactions_) transactions_->configure(options);
-  MOLDAU_TRY_ASSIGN(producer_, client::producer::make(std::move(options)));
-  if (transactions_) MOLDAU_TRY(transactions_->start(*producer_));
   topic_notes_.start(!stored_.all().empty());
   return start_task();
 }

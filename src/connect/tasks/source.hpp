@@ -94,6 +94,7 @@ class source_runner {
  private:
   [[nodiscard]] result<void> go();
   [[nodiscard]] result<void> open();
+  [[nodiscard]] result<void> open_producer();
   [[nodiscard]] result<void> start_task();
   [[nodiscard]] result<void> turn();
   void take_report(const client::delivery_report& report);
