@@ -191,12 +191,29 @@ struct change_sender {
     return {};
   }
 
+  /// Kafka's workers confirm a deletion before its tasks stop, and drop the connector's status afterwards.
+  void wait_for_deleted_connectors() {
+    const std::int64_t deadline_ms = at.time.wall_ms() + at.timeout_ms;
+    for (const std::string& name : changes.deleted_connectors) {
+      while (workers.change("GET", name, "/status")) {
+        if (at.time.wall_ms() >= deadline_ms) {
+          at.warn(fmt::format("connector {} is deleted, but may still run: the worker still has its status", name));
+          break;
+        }
+        at.time.sleep_ms(50);
+      }
+    }
+  }
+
   /// Deletions come first, so that a renamed connector doesn't run twice.
   result<void> send_connectors() {
     for (const std::string& name : changes.deleted_connectors) {
       const auto done = workers.change("DELETE", name, "");
       if (!done && done.error().code != errc::not_found) refuse({kind::connector, name}, done.error());
     }
+    // A task that still runs would also create its deleted topic again.
+    if (refusals.empty() && !(changes.connectors.empty() && changes.deleted_topics.empty()))
+      wait_for_deleted_connectors();
     for (const auto& [name, change] : changes.connectors) {
       if (!refusals.empty()) break;
       const auto done = change.is_new ? create_connector(name, change) : update_connector(name, change);
