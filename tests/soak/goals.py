@@ -90,7 +90,7 @@ PARTS = {
     "connect": Goal(1200, "include/moldau/connect src/records"),
     "registry": Goal(60, "include/moldau/schema"),
     "console": Goal(150),
-    "cli": Goal(2400, "apps/common apps/moldau src/copy src/records"),
+    "cli": Goal(2900, "apps/common apps/moldau src/copy src/records"),
     "tools": Goal(30, "dev tests/client/guide"),
     "kafka_suite": Goal(1000, "src/broker src/coord src/metadata src/raft src/replica src/security src/storage "
                               "tests/interop"),
