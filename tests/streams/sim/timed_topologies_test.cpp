@@ -39,6 +39,12 @@ bool joins_newest_rows(const model::step& by) {
          (by.table == model::table_kind::loaded_foreign_key || by.table == model::table_kind::loaded_regrouped);
 }
 
+/// These tables give earlier records the rows that existed at the first start.
+bool joins_first_rows(const model::step& by) {
+  return by.kind == model::step_kind::look_up &&
+         (by.table == model::table_kind::loaded_first || by.table == model::table_kind::loaded_rows);
+}
+
 class timed_run {
  public:
   timed_run(moldau::testing::sim::simulator& world, traffic kind)
@@ -98,6 +104,13 @@ class timed_run {
   };
 
   [[nodiscard]] bool limits_later_rows() const { return program_.loads_all_tables && program_.has_watermarks; }
+  /// A run that ends earlier leaves no trace, so the next one is the first start for the tasks of `new_key`.
+  [[nodiscard]] bool have_joins_loaded_tables() const {
+    for (std::size_t i = model::inputs; i < steps_.size(); ++i) {
+      if (joins_first_rows(steps_[i]) && !seen_.contains({i, new_key})) return false;
+    }
+    return true;
+  }
   number below(number end) { return static_cast<number>(random_() % static_cast<std::uint64_t>(end)); }
   [[nodiscard]] number event_time_ms() const {
     return cluster_.wall_ms() - (times_ == event_times::years_ago ? milliseconds(std::chrono::years(3)).count() : 0);
@@ -188,8 +201,10 @@ class timed_run {
   void send_traffic(number seconds, bool is_checked_part_over) {
     for (; seconds > 0; --seconds) {
       const number time_ms = event_time_ms();
+      // A task commits the end of its first start at once, so well within this second.
+      const bool has_loaded = have_joins_loaded_tables();
       cluster_.live(1s);
-      has_first_start_ended_ |= rounds_ >= 5 && !second_.is_up();
+      has_first_start_ended_ |= rounds_ >= 5 && has_loaded && !second_.is_up();
       write_round(time_ms, is_checked_part_over);
       if (++rounds_ % 2 == 0 || seconds == 1) send_lagging_records();
     }
@@ -272,7 +287,8 @@ class timed_run {
   bool is_exactly_once_ = below(2) == 0 || incident_ == incident::kill;
   number lagging_partition_ = below(partitions);
   number checked_until_ms_ = INT64_MAX;
-  builder flow_ = build(program_, checked_until_ms_);
+  result_keys seen_;
+  builder flow_ = build(program_, checked_until_ms_, seen_);
   std::vector<model::events> input_ = std::vector<model::events>(model::inputs);
   model::table_inputs tables_;
   std::vector<unsent_record> unsent_;

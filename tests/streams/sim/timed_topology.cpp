@@ -256,8 +256,9 @@ number_stream add_timed_step(builder& flow, const model::step& by, const std::ve
   }
 }
 
-void write_results(const number_stream& of, std::size_t step) {
-  const auto lines = of.map_values([step](const std::optional<number>& value) {
+void write_results(const number_stream& of, std::size_t step, result_keys& seen) {
+  const auto lines = of.map_values([step, &seen](const text& key, const std::optional<number>& value) {
+    seen.emplace(step, key);
     return std::to_string(step) + " " + std::to_string(value.value_or(0));
   });
   if (step % 2 == 0) return lines.to("out");
@@ -266,7 +267,7 @@ void write_results(const number_stream& of, std::size_t step) {
 
 }  // namespace
 
-builder build(const model::program& from, const number& rows_end_ms) {
+builder build(const model::program& from, const number& rows_end_ms, result_keys& seen) {
   builder_options options{.load_tables_first = from.loads_all_tables, .repartition_joins = from.repartitions_joins};
   if (from.has_edition) {
     options.edition = 2027;
@@ -282,7 +283,7 @@ builder build(const model::program& from, const number& rows_end_ms) {
     const model::step& by = from.steps[i];
     streams.push_back(model::gives_rows(by.kind) ? add_rows(by, streams[by.left], rows_end_ms, direct).to_stream()
                                                  : add_timed_step(flow, by, streams, tables));
-    write_results(streams.back(), i);
+    write_results(streams.back(), i, seen);
   }
   return flow;
 }
