@@ -171,7 +171,12 @@ result<void> socket_stream::write(std::string_view bytes) {
       return tls_error(options_);
     }
     bytes.remove_prefix(taken);
-    MOLDAU_TRY(send_encrypted());
+    if (const result<void> sent = send_encrypted(); !sent) {
+      // With TLS 1.3, a server refuses our certificate after our handshake has ended. Its alert may be still unread.
+      std::string ignored;
+      const result<void> alert = read(ignored, clock::now());
+      return !alert && !alert.error().retriable() ? alert : sent;
+    }
   }
   return {};
 }
