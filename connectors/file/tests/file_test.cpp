@@ -230,6 +230,9 @@ TEST_F(FileConnector, FilesWithSimilarNamesAreLogsOfTheirOwn) {
   start();
   write("app.1.log", "unrelated\n");
   EXPECT_EQ(read(), "app.log|");
+  // The order of different logs depends on their times.
+  for (int age = 4; const char* name : {"app-2.log", "app-20240131.log", "app.1.log", "app.log.err"})
+    set_age(name, age--);
   use_pattern("*");
   start();
   EXPECT_EQ(read(), "app-2.log|app-20240131.log|unrelated|app.log.err|");
