@@ -433,11 +433,26 @@ rt::task<result<void>> partition::take(follower_position asked, fetched_records 
   // The next fetch can make it in sync, and it may crash before it hears of that. The high watermark alone isn't
   // enough: a new leader's can lag behind the records that earlier leaders committed.
   const bool has_caught_up = log_.latest_epoch() == asked.epoch && log_.log_end() >= got.high_watermark;
-  if (has_caught_up && log_.integrity() != storage::log_integrity::intact) {
-    MOLDAU_CO_TRY(co_await await_own());
-    if (!closed_ && !log_.is_damaged()) MOLDAU_CO_TRY(co_await log_.save_intact());
-  }
+  if (has_caught_up && log_.integrity() != storage::log_integrity::intact) co_return co_await save_intact();
   co_return result<void>{};
+}
+
+bool partition::needs_leader_end() const {
+  return log_.integrity() == storage::log_integrity::incomplete && position() && lag() == 0;
+}
+
+rt::task<result<void>> partition::take_leader_end(leader_epoch asked_in, offset end) {
+  const use held(*this);
+  const auto alone = co_await changing_.lock();
+  const bool has_caught_up = !closed_ && epoch() == asked_in && needs_leader_end() && log_.log_end() >= end;
+  if (has_caught_up) co_return co_await save_intact();
+  co_return result<void>{};
+}
+
+rt::task<result<void>> partition::save_intact() {
+  MOLDAU_CO_TRY(co_await await_own());
+  if (closed_ || log_.is_damaged()) co_return result<void>{};
+  co_return co_await log_.save_intact();
 }
 
 result<void> partition::check_keeps_committed(offset shared_end) {

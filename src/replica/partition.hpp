@@ -197,6 +197,11 @@ class partition final : public storage::log_listener {
   /// the log if it may have missed tombstones or markers. An answer that has been overtaken changes nothing. Errors: as
   /// `storage::log::append_as_follower`; `offset_out_of_range` when `is_ahead_of_leader`.
   [[nodiscard]] rt::task<result<void>> take(follower_position asked, fetched_records got);
+  /// Whether this replica is being filled and has reached the high watermark, but has no record of the leader's epoch.
+  /// That high watermark may be too low, so only the end of the leader's log can show that nothing is missing.
+  [[nodiscard]] bool needs_leader_end() const;
+  /// Marks such a replica as intact if it has reached `end`. Its log must not diverge from the leader's.
+  [[nodiscard]] rt::task<result<void>> take_leader_end(leader_epoch asked_in, offset end);
   /// The leader's log lies wholly elsewhere: begins anew at `start`.
   [[nodiscard]] rt::task<result<void>> start_anew(follower_position asked, offset start);
   /// The leader's log ends before this one.
@@ -263,6 +268,7 @@ class partition final : public storage::log_listener {
   [[nodiscard]] bool is_current(const follower_position& asked) const;
   /// Call before truncating to a leader whose log shares nothing with this one from `shared_end` on.
   [[nodiscard]] result<void> check_keeps_committed(offset shared_end);
+  rt::task<result<void>> save_intact();
   rt::task<result<void>> part_ways(storage::epoch_end leaders);
   void leave();
   /// The caller holds `changing_`.

@@ -553,6 +553,11 @@ rt::task<void> fetch_lane::take_one(topic_id_partition id, replica::follower_pos
     const auto space = shard_.owner().disks().admit(partition->log().directory(), writer, got.batches.size());
     if (done && is_new && !space) done = fail(errc::disk_full, "this broker's disk is full");
     if (done) done = co_await partition->take(asked, std::move(got));
+    if (done && !must_move && partition->needs_leader_end()) {
+      // Without an answer, the replica counts as incomplete until it hears that it is in sync.
+      const auto end = co_await ask_offset(*partition, asked, latest_offset);
+      if (end) done = co_await partition->take_leader_end(asked.epoch, *end);
+    }
     storage::log& log = partition->log();
     is_appended = done && is_new;
     if (is_appended) {
@@ -616,8 +621,10 @@ rt::task<result<void>> fetch_lane::reposition(replica::partition& partition, rep
   const bool is_past_remote = partition.has_remote_segments() && asked.fetch_from >= partition.remote()->end();
   MOLDAU_CO_TRY_ASSIGN(const offset start,
                        co_await ask_offset(partition, asked, is_past_remote ? earliest_local_offset : earliest_offset));
-  if (start > asked.fetch_from) co_return co_await partition.start_anew(asked, start);
-  co_return result<void>{};
+  if (start <= asked.fetch_from) co_return result<void>{};
+  MOLDAU_CO_TRY(co_await partition.start_anew(asked, start));
+  // If the leader's log is empty, the next fetch already brings this replica in sync.
+  co_return co_await partition.take_leader_end(asked.epoch, std::max(start, end));
 }
 
 rt::task<result<offset>> fetch_lane::ask_offset(const replica::partition& of, replica::follower_position asked,

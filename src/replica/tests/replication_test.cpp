@@ -464,6 +464,33 @@ TEST_F(ReplicationTest, ARefilledReplicaIsIntactOnDiskBeforeItCanBeProposed) {
   EXPECT_FALSE(has_note());
 }
 
+TEST_F(ReplicationTest, ARefilledReplicaOfAnIdlePartitionIsIntactOnceItHasReachedTheLeadersEnd) {
+  add(broker_id(4), storage::log_integrity::incomplete);
+  const auto elect_among_four = [&](int epoch) {
+    for (const int broker : {1, 2, 4}) {
+      simulator.run(host, of(broker).assume({.leader = broker_id(1),
+                                             .epoch = leader_epoch(epoch),
+                                             .partition_epoch = epoch,
+                                             .replicas = ids({1, 2, 4}),
+                                             .in_sync = ids({1, 2})}));
+    }
+  };
+  const auto is_intact_after = [&](int epoch, int leader_end) {
+    EXPECT_TRUE(simulator.run(host, of(4).take_leader_end(leader_epoch(epoch), offset(leader_end))));
+    return !host.disk().durable_content_of(rt::join_path("/data4/orders-0", storage::names::integrity));
+  };
+  elect_among_four(0);
+  ASSERT_EQ(append(1, "a"), errc::none);
+  elect_among_four(1);
+  ASSERT_EQ(fetch_once(4, 1), errc::none);
+  ASSERT_TRUE(of(4).needs_leader_end());
+
+  EXPECT_FALSE(is_intact_after(1, 2)) << "the leader has a record beyond its high watermark";
+  EXPECT_FALSE(is_intact_after(0, 1)) << "the answer is from an earlier leader";
+  EXPECT_TRUE(is_intact_after(1, 1));
+  EXPECT_FALSE(of(4).needs_leader_end());
+}
+
 TEST_F(ReplicationTest, ALateAnswerToAnOlderProposalDoesNotDecideTheOpenOne) {
   elect(1, 0, {1});
   const std::int32_t first = partition_epoch;
