@@ -195,9 +195,12 @@ struct change_sender {
   void wait_for_deleted_connectors() {
     const std::int64_t deadline_ms = at.time.wall_ms() + at.timeout_ms;
     for (const std::string& name : changes.deleted_connectors) {
-      while (workers.change("GET", name, "/status")) {
+      while (true) {
+        const auto status = workers.change("GET", name, "/status");
+        if (!status && status.error().code == errc::not_found) break;
         if (at.time.wall_ms() >= deadline_ms) {
-          at.warn(fmt::format("connector {} is deleted, but may still run: the worker still has its status", name));
+          at.warn(fmt::format("connector {} is deleted, but may still run: {}", name,
+                              status ? "the worker still has its status" : status.error().message));
           break;
         }
         at.time.sleep_ms(50);

@@ -17,6 +17,7 @@ class RenamedConnector : public ::testing::Test {
   result<http::response> answer(const operations::worker_request& asked) {
     if (asked.verb == "POST") created_at_ms_.push_back(now_ms_);
     if (asked.target == "/connectors/old/status" && now_ms_ >= stops_at_ms_) return fail(errc::not_found, "no status");
+    if (asked.target == "/connectors/old/status" && is_status_broken_) return fail(errc::timed_out, "no answer");
     return http::response{.status = 200, .body = "{}"};
   }
 
@@ -36,6 +37,7 @@ class RenamedConnector : public ::testing::Test {
 
   std::int64_t now_ms_ = 0;
   std::int64_t stops_at_ms_ = 0;
+  bool is_status_broken_ = false;
   std::vector<std::int64_t> created_at_ms_;
   std::vector<std::string> warnings_;
 };
@@ -52,6 +54,14 @@ TEST_F(RenamedConnector, StartsWithAWarningIfTheOldOneKeepsItsStatus) {
   ASSERT_TRUE(apply());
   EXPECT_THAT(created_at_ms_, ElementsAre(::testing::Ge(5000)));
   EXPECT_THAT(warnings_, ElementsAre(HasSubstr("connector old is deleted, but may still run")));
+}
+
+TEST_F(RenamedConnector, DoesNotTakeAFailedStatusRequestForAStop) {
+  stops_at_ms_ = INT64_MAX;
+  is_status_broken_ = true;
+  ASSERT_TRUE(apply());
+  EXPECT_THAT(created_at_ms_, ElementsAre(::testing::Ge(5000)));
+  EXPECT_THAT(warnings_, ElementsAre(HasSubstr("may still run: no answer")));
 }
 
 }  // namespace
