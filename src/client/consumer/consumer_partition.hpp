@@ -160,7 +160,10 @@ class consumed_partition {
     if (phase_ != phase::ready || epoch <= leader_) return;
     const bool is_news = leader_ != no_leader_epoch;
     leader_ = epoch;
-    if (is_news && fetch_.epoch >= leader_epoch(0)) phase_ = phase::validating;
+    if (!is_news || fetch_.epoch < leader_epoch(0)) return;
+    phase_ = phase::validating;
+    // A late response of the old leader would move the position away from the one that is being validated.
+    asked_by = 0;
   }
 
   enum class verdict : std::uint8_t { fine, again, truncated };

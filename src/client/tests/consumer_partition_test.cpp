@@ -40,6 +40,16 @@ TEST_F(ConsumedPartition, IsValidatedAnewWithEachNewLeader) {
   EXPECT_EQ(state.current(), phase::validating);
 }
 
+TEST_F(ConsumedPartition, IgnoresTheOldLeadersResponseWhileANewLeaderValidatesIt) {
+  state.reset_done(at(10, 3));
+  state.saw_leader(leader_epoch(3));
+  state.asked_by = 7;
+  state.saw_leader(leader_epoch(3));
+  EXPECT_EQ(state.asked_by, 7U);
+  state.saw_leader(leader_epoch(4));
+  EXPECT_EQ(state.asked_by, 0U);
+}
+
 TEST_F(ConsumedPartition, GivesUpWhatWasFetchedAheadBeforeItSpeaksOfTruncation) {
   state.reset_done(at(10, 3));
   state.saw_leader(leader_epoch(3));
