@@ -227,10 +227,10 @@ value migration_check::stored_shapes() const {
   return text.size() > stored_shapes_bytes_max ? value() : value(text);
 }
 
-result<migration_check> check_migrations(postgres_session& session, const capture_options& options,
-                                         const catalog_shapes& known) {
+result<migration_check> check_migrations_in_transaction(postgres_session& session, const capture_options& options,
+                                                        const catalog_shapes& known) {
   MOLDAU_TRY_ASSIGN(const table_definitions now, read_definitions(session, options, known.label_oid_max));
-  // After the definitions, whose hashes cover these labels from now on.
+  // The definitions' hashes cover these labels from now on.
   MOLDAU_TRY_ASSIGN(const auto relabelled, find_renamed_labels(session, known.labels));
   migration_check out{.shapes = {.label_oid_max = now.label_oid_max, .publication_version = now.publication_version}};
   std::uint32_t oid_max = 0;
@@ -255,6 +255,15 @@ result<migration_check> check_migrations(postgres_session& session, const captur
                            " was altered or replaced. If it has left out operations meanwhile, those changes are "
                            "missing");
   }
+  return out;
+}
+
+result<migration_check> check_migrations(postgres_session& session, const capture_options& options,
+                                         const catalog_shapes& known) {
+  MOLDAU_TRY(session.query("BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY"));
+  result<migration_check> out = check_migrations_in_transaction(session, options, known);
+  const auto ended = session.query("ROLLBACK");
+  if (out) MOLDAU_TRY(ended);
   return out;
 }
 

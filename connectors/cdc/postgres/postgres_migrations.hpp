@@ -40,6 +40,11 @@ struct migration_check {
 /// Without the shapes of an earlier check, it finds nothing.
 [[nodiscard]] result<migration_check> check_migrations(postgres_session& session, const capture_options& options,
                                                        const catalog_shapes& known);
+/// The same, inside the caller's REPEATABLE READ transaction. All of the check's queries must see one state of the
+/// catalog, or a table that is replaced between two of them would seem to be gone.
+[[nodiscard]] result<migration_check> check_migrations_in_transaction(postgres_session& session,
+                                                                      const capture_options& options,
+                                                                      const catalog_shapes& known);
 
 /// Warns of migrations, or returns the tables to read again, as `migration.handling.mode` says.
 [[nodiscard]] result<std::vector<snapshot_request>> handle_migrations(postgres_session& session,

@@ -60,7 +60,7 @@ class postgres_snapshot final : public snapshot_reader {
     source_.time_us = position_.time_us = wall_time_ns() / 1000;
     if (!is_passive && new_tables.empty()) {
       MOLDAU_TRY(add_new_tables(published));
-      MOLDAU_TRY_ASSIGN(const migration_check check, check_migrations(*session_, setup_.options, {}));
+      MOLDAU_TRY_ASSIGN(const migration_check check, check_migrations_in_transaction(*session_, setup_.options, {}));
       position_.table_shapes = check.stored_shapes();
     }
     value attachments = is_same_log ? offset[attachments_key] : value();

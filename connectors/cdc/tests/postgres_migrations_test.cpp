@@ -1,5 +1,7 @@
 // Tables whose columns change.
 
+#include "cdc/postgres/postgres_migrations.hpp"
+
 #include "cdc/tests/postgres_fixture.hpp"
 
 namespace moldau::connectors::cdc {
@@ -283,6 +285,33 @@ TEST_F(PostgresMigration, ACapturedNameThatLosesItsTableIsReported) {
   check_before_stream(R"(DROP TABLE "t a:b", p1; ALTER TABLE t RENAME TO old; ALTER TABLE tp DETACH PARTITION p2)");
   for (const char* fate : {"t%20a%3Ab was dropped", "p1 was dropped", "t was renamed to public.old", "p2 was detached"})
     EXPECT_TRUE(has_logged(std::string("public.") + fate)) << fate;
+}
+
+TEST_F(PostgresMigration, ATableThatIsReplacedDuringACheckKeepsItsHistory) {
+  run("CREATE TABLE t (id int PRIMARY KEY, a int)");
+  const capture_options options = or_throw(capture_options::from(settings_with({}), "schema"));
+  const auto session = connect_to(name_);
+  migration_check last;
+  const auto check_after = [&](const std::string& statements) {
+    run(statements);
+    last = or_throw(check_migrations(*session, options, last.shapes));
+    EXPECT_THAT(last.warnings, ElementsAre()) << statements;
+    return last.found.empty() ? "" : last.found[0].description;
+  };
+  check_after("SELECT 1");
+  check_after("ALTER TABLE t DROP a");
+  // The lock stops the check after it has listed the tables.
+  bool is_committed = false;
+  session->while_waiting([&] {
+    if (is_committed || run("SELECT EXISTS (SELECT FROM pg_locks WHERE NOT granted)") != "t") return;
+    run("COMMIT");
+    is_committed = true;
+  });
+  check_after(
+      "BEGIN; CREATE TABLE n (LIKE t INCLUDING ALL); DROP TABLE t; ALTER TABLE n RENAME TO t; LOCK pg_inherits");
+  ASSERT_TRUE(is_committed);
+  EXPECT_THAT(check_after("SELECT 1"), HasSubstr("was replaced"));
+  EXPECT_THAT(check_after("ALTER TABLE t ADD a int"), HasSubstr("has got the column a"));
 }
 
 TEST_F(PostgresMigration, ChangesUnderAnotherNameArriveOrCauseASnapshot) {
