@@ -1,4 +1,9 @@
-cmake_minimum_required(VERSION 3.25)
+# moldau's own build needs CMake 4.4, which cmake/requirements checks. A project that includes moldau may use an older one.
+cmake_minimum_required(VERSION 3.25...4.4)
+if(POLICY CMP0167)
+  # Only CMake's own FindBoost finds a Boost that consists of headers, such as conda-forge's or an unpacked one.
+  cmake_policy(SET CMP0167 OLD)
+endif()
 file(STRINGS ${CMAKE_CURRENT_SOURCE_DIR}/src/base/release.hpp release REGEX " release = ")
 string(REGEX MATCH "[0-9]+\\.[0-9]+\\.[0-9]+" release "${release}")
 project(moldau VERSION ${release} LANGUAGES CXX)
@@ -8,6 +13,7 @@ set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS src/base/release.
 set(CMAKE_CXX_STANDARD 23)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_CXX_EXTENSIONS OFF)
+set(CMAKE_CXX_SCAN_FOR_MODULES OFF)
 set(CMAKE_POSITION_INDEPENDENT_CODE ON)
 
 option(MOLDAU_TESTS "Build the tests" ${PROJECT_IS_TOP_LEVEL})

@@ -1,5 +1,9 @@
-# Refuses a compiler or Boost that is too old, and names all missing libraries at once. Imported targets stay in this
-# folder: each folder finds its own packages again, except RE2, Protobuf and yaml-cpp.
+# Refuses a CMake, compiler or Boost that is too old, and names all missing libraries at once. Imported targets stay in
+# this folder: each folder finds its own packages again, except RE2, Protobuf and yaml-cpp.
+
+if(CMAKE_VERSION VERSION_LESS 4.4)
+  message(FATAL_ERROR "moldau needs CMake 4.4 or later, and ${CMAKE_COMMAND} is ${CMAKE_VERSION}.")
+endif()
 
 # tools/compile/compilers.py has the same rules. GCC, up to version 16 at least, evaluates a co_await that short-circuiting
 # should skip. Only the libraries of cmake/subproject.cmake avoid such statements.

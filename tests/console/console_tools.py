@@ -24,14 +24,12 @@ def install_playwright() -> None:
 def install_typescript() -> None:
     TYPESCRIPT.mkdir(parents=True, exist_ok=True)
     shutil.copy(HERE / "package.json", TYPESCRIPT)
-    npm = install.node().parents[1] / "lib" / "node_modules" / "npm" / "bin" / "npm-cli.js"
-    install.run(install.node(), npm, "install", "--no-audit", "--no-fund", "--no-package-lock", "--ignore-scripts",
-                cwd=TYPESCRIPT)
+    install.npm_install(TYPESCRIPT)
 
 
 install.STEPS |= {"playwright": (lambda: [HERE / "requirements.txt"], install_playwright),
                   "typescript": (lambda: [HERE / "package.json"], install_typescript)}
-install.NEEDS |= {"playwright": ["python"], "typescript": ["python"]}
+install.NEEDS |= {"playwright": ["python"]}
 
 
 def make_playwright_importable() -> None:

@@ -12,7 +12,7 @@ import threading
 from collections.abc import Callable, Iterable, Iterator
 from pathlib import Path
 
-from tools.compile import compilers
+from tools.compile import compilers, toolchains
 
 PROGRAM_STAMPS = {"moldau-first": "first.stamp",
                   **dict.fromkeys(("all", "demo", "moldau", "product", "program_under_test"), "bin.stamp")}
@@ -85,6 +85,10 @@ def configure_command(root: Path, preset: str, with_tests: bool) -> list[str]:
     flags = os.environ.get("CXXFLAGS")
     if flags is not None and cached_value(build, "CMAKE_CXX_FLAGS") != flags.strip():
         options.append(f"-DCMAKE_CXX_FLAGS={flags.strip()}")
+    # CMake would keep the Python that it found first, and the tests' packages may not install there.
+    python = cached_value(build, "_Python3_EXECUTABLE")
+    if python and toolchains.read_version(python) < sys.version_info[:2]:
+        options.append(f"-DPython3_EXECUTABLE={sys.executable}")
     has_tests = cached_value(build, "MOLDAU_TESTS") == "ON" and (build / "tests.jsonl").exists()
     # Applying the preset turns the tests off.
     if with_tests and (options or not has_preset or not has_tests):

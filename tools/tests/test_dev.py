@@ -117,6 +117,7 @@ if "product" in sys.argv:
     def start(self, *words):
         root = Path(self.enterContext(tempfile.TemporaryDirectory()))
         files = {"tools/__init__.py": "", "tools/compile/__main__.py": self.BUILD, "tools/compile/packages.py": "",
+                 "tools/compile/toolchains.py": "",
                  "build/first/first/moldau": self.BROKER.replace("NAME", "first"),
                  "build/release/bin/moldau": self.BROKER.replace("NAME", "whole")}
         for name, text in files.items():

@@ -117,6 +117,19 @@ class Compilers(MockSystem):
         (self.bin / "ccache").unlink()
         self.assertEqual(command("")[3:], [f"-DCMAKE_CXX_COMPILER={tested}", "--fresh", "-DCMAKE_CXX_COMPILER_LAUNCHER="])
 
+    def test_a_build_folder_gives_up_an_older_python(self):
+        compiler = self.add_clang("clang++-19", 19)
+        build = self.folder / "build/release"
+        build.mkdir(parents=True)
+        for path in (build / "build.ninja", build / "presets.json", self.folder / "CMakePresets.json"):
+            path.touch()
+        for python, is_replaced in ((self.add_program("old", "echo Python 3.9.2"), True), (sys.executable, False)):
+            (build / "CMakeCache.txt").write_text(
+                f"CMAKE_HOME_DIRECTORY:INTERNAL={self.folder}\nCMAKE_CXX_COMPILER:STRING={compiler}\n"
+                f"_Python3_EXECUTABLE:INTERNAL={python}\n")
+            command = folders.configure_command(self.folder, "release", with_tests=False)
+            self.assertEqual(f"-DPython3_EXECUTABLE={sys.executable}" in command, is_replaced)
+
     def test_a_toolchain_file_starts_a_build_folder_afresh(self):
         compiler = self.add_clang("clang++-19", 19)
         build = self.folder / "build/release"
@@ -207,6 +220,7 @@ class Conda(MockSystem):
         self.checkout = self.folder / "checkout"
         files = {"tools/conda/programs.sh": "#!/bin/sh\necho programs\n", "tools/conda/libraries.py": "print('libraries')",
                  "tools/compile/packages.py": "import os; print(os.environ.get('MISSING', ''))",
+                 "tools/compile/toolchains.py": "",
                  "tools/compile/__main__.py": "import os; print('build', os.environ['PATH'].count('build/conda'))"}
         for name, text in files.items():
             (self.checkout / name).parent.mkdir(parents=True, exist_ok=True)
