@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Our client beside librdkafka 2.12.1 on one moldau broker: `./dev bench client`.
+"""Our client beside librdkafka 2.16.0 on one moldau broker: `./dev bench client`.
 
 Rows: {produce,consume}.{wall,per_cpu}.{100b,1k}.{none,lz4,zstd}, memory, memory.consume, memory.steady, latency.{p99,p50}
 and allocations_per_record.{produce,consume}.{100b,1k}. The limit is what requests score that were made before, or a

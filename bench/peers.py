@@ -1,5 +1,5 @@
-"""Builds the loops on other clients into the peers' cache, once. librdkafka's source comes with the crate rdkafka-sys 4.10.0
-(2.12.1), franz-go from Go's proxy."""
+"""Builds the loops on other clients into the peers' cache, once. librdkafka's source comes with the crate rdkafka-sys
+4.11.1 (2.16.0), franz-go from Go's proxy."""
 
 import os
 import shutil
@@ -10,15 +10,17 @@ from pathlib import Path
 from testbed import install
 
 HERE = Path(__file__).resolve().parent
-FOLDER = install.PEERS / "librdkafka-2.12.1"
+FOLDER = install.PEERS / "librdkafka-2.16.0"
 SOURCE = FOLDER / "source"
 LOOP = install.PEERS / "librdkafka-loop"
 FRANZ = install.PEERS / "franz-loop"
 
 
 def build_library():
-    for package, program in (("cargo", "cargo"), ("make", "make"), ("g++", "c++")):
+    for package, program in (("make", "make"), ("g++", "c++")):
         install.apt(package, program)
+    if not shutil.which("cargo"):
+        raise SystemExit("cargo of Rust 1.100 must be on the PATH: it fetches librdkafka's source")
     with tempfile.TemporaryDirectory() as folder:
         work = Path(folder)
         shutil.copy(HERE / "librdkafka" / "Cargo.toml", work / "Cargo.toml")

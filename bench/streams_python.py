@@ -20,7 +20,6 @@ from typing import Any
 from bench import machine, method
 from bench.figures import OURS, Figures, add_peers_option, make_parser
 from testbed import ROOT, install
-from tools.pinned import install_pinned
 
 QUIX = "quix"
 PROGRAMS = machine.HERE / "python_streams"
@@ -31,6 +30,19 @@ RECORDS = 500_000
 RECORDS_PER_KEY = 50
 
 
+def install_quix() -> Path:
+    """Returns the Python for both programs. Quix Streams needs rocksdict, which has no build for the project's Python."""
+    version, requirements = PROGRAMS / ".python-version", PROGRAMS / "requirements.txt"
+    home, interpreter = install.PEERS / "quix", install.PEERS / "quix-python"
+
+    def install_both() -> None:
+        install.make_conda_environment(interpreter, f"python={version.read_text().strip()}")
+        install.make_environment(home, requirements, str(interpreter / "bin" / "python3"))
+
+    install.step("quix", [version, requirements], install_both)
+    return home / "bin" / "python3"
+
+
 class PythonBench(Figures):
     peers = (QUIX,)
 
@@ -39,9 +51,7 @@ class PythonBench(Figures):
         self.broker = broker
         self.folder = folder
         self.numbers = itertools.count(1)
-        self.pythons = {OURS: Path(sys.executable)}
-        if options.peers:
-            self.pythons[QUIX] = install_pinned(PROGRAMS / "requirements.txt", install.PEERS / "quix") / "python"
+        self.python = install_quix() if options.peers else Path(sys.executable)
         records: int = options.records or (RECORDS // 20 if options.quick else RECORDS)
         keys = max(records // RECORDS_PER_KEY, 1)
         start_ms = (int(time.time()) // 3600 - 1) * 3_600_000
@@ -81,7 +91,7 @@ class PythonBench(Figures):
         records = len(self.orders) + (len(self.users) if workload == "join" else 0)
         try:
             machine.make_topic(self.broker, f"{name}-output", 1)
-            done = machine.run_json(self.pythons[who], PROGRAMS / SCRIPTS[who], workload, style, self.broker.bootstrap,
+            done = machine.run_json(self.python, PROGRAMS / SCRIPTS[who], workload, style, self.broker.bootstrap,
                                     name, "orders", "users", self.folder / name, records)
             lines = machine.command_line(self.broker, "consume", f"{name}-output", "-e", "-f", "%s\\n").splitlines()
             expected = self.expected_values(workload)

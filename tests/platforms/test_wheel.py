@@ -14,6 +14,8 @@ OLDEST_PYTHON = "3.9"
 
 
 class PortableWheel(installed.InstalledWheel):
+    requirements = installed.HERE / "requirements-oldest.txt"
+
     @classmethod
     def find_python(cls):
         home = install.PEERS / f"python-{OLDEST_PYTHON}"

@@ -202,8 +202,10 @@ class InFolder(IcebergTest):
                     # Iceberg's reader can't compare these with a literal, whoever wrote them.
                     if name not in ("code", "key") or literal is None:
                         self.assertEqual([row["id"]], self.ids(table, filter=json.dumps(test | {"term": name})), name)
+            # DuckDB 2.0 reads past a 32-bit decimal literal when it applies a truncate transform to it.
+            cents = "cents = 14.2" if table == "types.flat" else "cents::text = '14.20'"
             self.assertEqual([[rows[0]["huge"], UUIDS[0], rows[0]["a text-ü"], NESTED_VALUES[0]]], self.catalog.query(
-                table, """SELECT huge::text, key, "a text-ü", nested FROM t WHERE born < '1970-01-01' AND cents = 14.2"""))
+                table, f"""SELECT huge::text, key, "a text-ü", nested FROM t WHERE born < '1970-01-01' AND {cents}"""))
 
     def test_merged_manifests_keep_their_rows_deletes_and_bounds(self) -> None:
         self.produce("merged", [{"id": one % 25, "n": one} for one in range(40)])

@@ -18,7 +18,7 @@ mkdir -p "$peers/librdkafka" && work=$(cd "$peers/librdkafka" && pwd)
 
 if [ ! -d "$work/vendor/$crate" ]; then
   mkdir -p "$work/fetch/src"
-  printf '[package]\nname = "fetch"\nversion = "0.0.0"\nedition = "2021"\n[dependencies]\n%s = "=%s"\n' \
+  printf '[package]\nname = "fetch"\nversion = "0.0.0"\nedition = "2024"\n[dependencies]\n%s = "=%s"\n' \
     "$crate" "$crate_version" >"$work/fetch/Cargo.toml"
   : >"$work/fetch/src/lib.rs"
   for attempt in 1 2 3; do

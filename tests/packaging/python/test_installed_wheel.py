@@ -30,6 +30,8 @@ def output_of(*command, status=0, timeout=1200, **options):
 
 
 class InstalledWheel(unittest.TestCase):
+    requirements = HERE / "requirements.txt"
+
     @classmethod
     def find_python(cls):
         return sys.executable
@@ -53,12 +55,12 @@ class InstalledWheel(unittest.TestCase):
         cls.environment["PATH"] = f"{cls.bin}:/usr/bin:/bin"
         output_of(cls.find_python(), "-m", "venv", cls.bin.parent, env=cls.environment)
         pip = [cls.bin / "python", "-m", "pip", "--disable-pip-version-check", "-q"]
-        requirements = HERE / "requirements.txt"
         name = f"wheel-tests-{next((cls.bin.parent / 'lib').iterdir()).name}"
         downloads = install.PEERS / name
-        install.step(name, [requirements], lambda: install.run(*pip, "download", "-d", downloads, "-r", requirements))
+        install.step(name, [cls.requirements],
+                     lambda: install.run(*pip, "download", "-d", downloads, "-r", cls.requirements))
         output_of(*pip, "install", "--no-index", cls.wheel, env=cls.environment)
-        output_of(*pip, "install", "--no-index", "--no-compile", "--find-links", downloads, "-r", requirements,
+        output_of(*pip, "install", "--no-index", "--no-compile", "--find-links", downloads, "-r", cls.requirements,
                   env=cls.environment)
 
     def setUp(self):

@@ -7,8 +7,7 @@
   <version>1</version>
   <packaging>pom</packaging>
   <properties>
-    <!-- The last release line for Java 17. -->
-    <opensearch.version>2.19.1</opensearch.version>
+    <opensearch.version>3.10.1</opensearch.version>
   </properties>
   <dependencies>
     <dependency>
@@ -24,7 +23,7 @@
     <dependency>
       <groupId>org.apache.logging.log4j</groupId>
       <artifactId>log4j-core</artifactId>
-      <version>2.21.0</version>
+      <version>2.26.1</version>
     </dependency>
   </dependencies>
 </project>
