@@ -2,7 +2,7 @@
 # lie beside the plug-in. `./dev` builds the target `parquet` after `product`, which must build without that download.
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
 set(folder ${CMAKE_BINARY_DIR}/lib/connectors/parquet)
-set(arrow_libraries ${folder}/libparquet.so.2600 ${folder}/libarrow.so.2600)
+set(arrow_libraries ${folder}/libparquet.so.2700 ${folder}/libarrow.so.2700)
 add_custom_command(OUTPUT ${arrow_libraries}
   COMMAND Python3::Interpreter -B ${CMAKE_CURRENT_SOURCE_DIR}/get_arrow.py ${folder} ${CMAKE_CURRENT_BINARY_DIR}/include
           ${CMAKE_SYSTEM_PROCESSOR}
@@ -22,7 +22,7 @@ target_include_directories(parquet SYSTEM PRIVATE ${CMAKE_CURRENT_BINARY_DIR}/in
 target_compile_definitions(parquet PRIVATE NDEBUG)
 # CMake would turn the paths of libraries that don't exist yet into -lparquet and -larrow.
 target_link_directories(parquet PRIVATE ${folder})
-target_link_libraries(parquet PRIVATE moldau_core -l:libparquet.so.2600 -l:libarrow.so.2600)
+target_link_libraries(parquet PRIVATE moldau_core -l:libparquet.so.2700 -l:libarrow.so.2700)
 moldau_group_sources(parquet)
 if(NOT MOLDAU_SANITIZE)
   # Only if it was built.

@@ -29,7 +29,7 @@ def download() -> None:
         subprocess.run([sys.executable, "-m", "venv", environment], check=True)
         # The C++ libraries are the same for every Python, so one wheel serves all machines.
         subprocess.run([f"{environment}/bin/pip", "download", "-q", "--disable-pip-version-check", "--no-deps",
-                        "--only-binary=:all:", "--python-version=3.11", "--platform=manylinux_2_28_x86_64",
+                        "--only-binary=:all:", "--python-version=3.15", "--platform=manylinux_2_28_x86_64",
                         "--retries=2", "--require-hashes", "-r", REQUIREMENTS, "-d", CACHE], check=True)
 
 

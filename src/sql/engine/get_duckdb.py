@@ -18,6 +18,8 @@ from collections.abc import Callable, Iterator
 from pathlib import Path
 
 # The C API changes even between patch releases. Change all of these together, and the version in database.cpp.
+# 2.0.1 rounds TIMESTAMPTZ_NS to TIMESTAMP, which can move a time into the next day, and casts.cpp can't replace that cast.
+# It also marks the functions of time zones as unstable, so views would refuse them.
 SOURCE = "duckdb==2.0.0"
 SOURCE_SHA256 = "09de511ef0dc76a5213e8d3d87a8b89bb4d3e8a6fe73a9f60dc001269946b44f"
 LIBRARIES = {
