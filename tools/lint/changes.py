@@ -10,7 +10,7 @@ FOLDERS = ("include", "src", "connectors", "testing", "apps", "tests", "bench", 
            "tools", "cmake")
 PASSED = "tools/lint/passed.txt"
 OLDER = "tools/lint/older.txt"
-RULES = (".clang-tidy", "tools/lint/gcc12_coroutines.query")
+RULES = (".clang-tidy",)
 INCLUDE = re.compile(r'^\s*#\s*include\s+["<]([^">]+)', re.MULTILINE)
 
 

@@ -1,4 +1,4 @@
-"""Finds the statements with co_await that GCC 12 miscompiles, in the libraries that other projects build with it.
+"""Finds the statements with co_await that GCC miscompiles, in the libraries that other projects build with it.
 
 gcc12_coroutines.query describes them. A clean result is kept until the source's preprocessed text changes.
 """
@@ -20,7 +20,7 @@ def affected_sources(changed: set[Path] | None, includes: Includes) -> set[Path]
     """Headers count too: a type that gains a destructor can make an unchanged statement unsafe."""
     found = [path for folder in LIBRARIES for path in (ROOT / folder).rglob("*.cpp")]
     return {path for path in found if "tests" not in path.relative_to(ROOT).parts and "co_await" in path.read_text()
-            and (changed is None or path in changed or changed & includes.of(path))}
+            and (changed is None or QUERY in changed or path in changed or changed & includes.of(path))}
 
 
 def check_group(group: Group, build: Path, again: bool) -> str:
