@@ -23,7 +23,7 @@ def main() -> None:
         template = Path(folder) / "my_connector"
         shutil.copytree(source / "connectors" / "example", template, ignore=shutil.ignore_patterns("tests"))
         configure = ["cmake", "-S", template, "-B", template / "build", f"-DMOLDAU_INCLUDE={source / 'include'}"]
-        subprocess.run([*configure, "-G", "Ninja", "-DCMAKE_CXX_COMPILER=g++-12"], check=True)
+        subprocess.run([*configure, "-G", "Ninja", "-DCMAKE_CXX_COMPILER=g++"], check=True)
         subprocess.run(["cmake", "--build", template / "build"], check=True)
         plugin = ctypes.CDLL(str(template / "build" / "example.so"))
         plugin.moldau_connect_library.restype = ctypes.POINTER(Library)

@@ -16,7 +16,8 @@ from tests.streams.test_examples import PRINTED
 
 TESTS = Path(__file__).resolve().parents[2]
 GUIDE = TESTS.parent / "docs" / "guide"
-GCC = "g++-12"
+GCC = "g++"
+OLDEST_GCC = "g++-12"
 CLANG = "clang++-19"
 WARNINGS = ("-Wall", "-Wextra", "-Werror", "-Wno-missing-field-initializers")
 
@@ -95,6 +96,9 @@ class All(Installed):
 
     def test_with_gcc(self):
         self.check(GCC)
+
+    def test_with_the_oldest_gcc(self):
+        self.check(OLDEST_GCC)
 
     def test_with_clang(self):
         self.check(CLANG)

@@ -63,12 +63,18 @@ class FetchContent(unittest.TestCase):
         self.assertFalse((build / "prefix").exists())
 
     def test_gcc_builds_the_client_and_streams(self):
+        self.check_gcc("g++")
+
+    def test_the_oldest_gcc_builds_the_client_and_streams(self):
+        self.check_gcc("g++-12")
+
+    def check_gcc(self, compiler):
         # The sanitizer finds the double destructions of tools/lint/gcc12_coroutines.query.
         # They concern the heap, and checks of stacks and globals would only slow the compiler, as its garbage
         # collector does.
         flags = ("-fsanitize=address -fno-sanitize-address-use-after-scope --param=asan-stack=0 --param=asan-globals=0 "
                  "--param=asan-instrumentation-with-call-threshold=0 --param=ggc-min-heapsize=1572864")
-        build = self.build("g++-12", "-DMOLDAU_STREAMS=ON", f"-DCMAKE_CXX_FLAGS={flags}")
+        build = self.build(compiler, "-DMOLDAU_STREAMS=ON", f"-DCMAKE_CXX_FLAGS={flags}")
         with Node("moldau", build / "broker") as broker:
             self.assertEqual(run(build / "outside", broker.bootstrap, "fetched"), "answer = 42\n")
             self.assertEqual(run(build / "word_count", broker.bootstrap, env=os.environ | {"TMPDIR": str(build)}),

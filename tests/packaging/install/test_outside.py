@@ -11,7 +11,7 @@ from testbed.node import Node
 
 HERE = Path(__file__).resolve().parent
 SECONDS = 240
-COMPILERS = ("clang++-19", "g++-12")
+COMPILERS = ("clang++-19", "g++", "g++-12")
 
 
 def run(*words, **how):
