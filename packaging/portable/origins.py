@@ -3,6 +3,7 @@
 import json
 import platform
 import re
+import subprocess
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Protocol
@@ -28,8 +29,16 @@ class Origin(Protocol):
 
     def package(self, name: str) -> Package: ...
 
+    def resolve(self, library: Path) -> Path:
+        """The packaged file behind a library's name."""
+
     def owners(self, files: list[Path]) -> set[str]:
         """The names of the packages that installed these files."""
+
+
+def dpkg_pattern(path: Path) -> str:
+    """dpkg knows some files of /usr/lib as files of /lib."""
+    return f"*{str(path).removeprefix('/usr')}"
 
 
 class Debian:
@@ -51,10 +60,15 @@ class Debian:
         named = set(re.findall(r"/usr/share/common-licenses/[-+.\w]*\w", notice.read_text(errors="replace")))
         return Package(name, version, (notice, *sorted(path for path in map(Path, named) if path.is_file())))
 
+    def resolve(self, library: Path) -> Path:
+        # Installing a newer GCC can point the link at a library that has no package, and so no known licence.
+        for path in (library.resolve(), *sorted(library.parent.glob(f"{library.name}.*"))):
+            if subprocess.run(["dpkg-query", "--search", dpkg_pattern(path)], capture_output=True).returncode == 0:
+                return path
+        raise PackError(f"{library} belongs to no Debian package")
+
     def owners(self, files: list[Path]) -> set[str]:
-        # dpkg knows some files of /usr/lib as files of /lib.
-        patterns = [f"*{str(path).removeprefix('/usr')}" for path in files]
-        return {line.split(":")[0] for line in run("dpkg-query", "--search", *patterns).splitlines()}
+        return {line.split(":")[0] for line in run("dpkg-query", "--search", *map(dpkg_pattern, files)).splitlines()}
 
 
 class Conda:
@@ -80,6 +94,9 @@ class Conda:
         if not licences and record["license"] != "blessing":
             raise PackError(f"conda-forge's package {name} came without its licence")
         return Package(name, f"{record['version']} ({record['build']}), {record['license']}", licences)
+
+    def resolve(self, library: Path) -> Path:
+        return library.resolve()
 
     def owners(self, files: list[Path]) -> set[str]:
         owner = {file: name for name, record in self.records.items() for file in record["files"]}

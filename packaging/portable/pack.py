@@ -74,8 +74,9 @@ def bundle_libraries(tree: Path, origin: Origin) -> list[Path]:
         if not source.is_file():
             raise PackError(f"{user} needs {source.name}, which isn't in {source.parent}")
         target.parent.mkdir(exist_ok=True)
-        shutil.copyfile(source, target)
-        originals.append(source.resolve())
+        original = origin.resolve(source)
+        shutil.copyfile(original, target)
+        originals.append(original)
         pending.append(target)
 
     for name in DATABASE_LIBRARIES:
