@@ -53,7 +53,7 @@ class SkippedAwaits(unittest.TestCase):
     def setUp(self):
         self.folder = Path(self.enterContext(tempfile.TemporaryDirectory()))
         self.statements = dict(enumerate(SAFE + UNSAFE, PRELUDE.count("\n") + 1))
-        functions = "".join(f"task at_{line}() {{ current = {line}; {text} co_return true; }}\n"
+        functions = "".join(f"task at_{line}() {{ int line = {line}; current = line; {text} co_return true; }}\n"
                             for line, text in self.statements.items())
         calls = "".join(f"at_{line}();" for line in self.statements)
         (self.folder / "cases.cpp").write_text(f"{PRELUDE}{functions}int main() {{ {calls} }}\n")
@@ -65,9 +65,16 @@ class SkippedAwaits(unittest.TestCase):
         self.output_of(compiler, "-std=c++23", "cases.cpp", "-o", "cases")
         return {self.statements[int(line)] for line in self.output_of("./cases").split()}
 
-    def test_the_linter_finds_exactly_the_unsafe_statements(self):
+    def find_lines(self):
         found = FINDING.findall(self.output_of("clang-query-19", "-f", QUERY, "cases.cpp", "--", "-std=c++23"))
-        self.assertEqual({self.statements[int(place.split(":")[1])] for place, _ in found}, set(UNSAFE))
+        return {int(place.split(":")[1]) for place, _ in found}
+
+    def test_the_linter_finds_exactly_the_unsafe_statements(self):
+        self.assertEqual({self.statements[line] for line in self.find_lines()}, set(UNSAFE))
+
+    def test_the_linter_finds_an_awaiting_condition_without_a_local_variable(self):
+        (self.folder / "cases.cpp").write_text(PRELUDE + "task f() { if (co_await wait()) flag = true; co_return true; }")
+        self.assertEqual(self.find_lines(), {PRELUDE.count("\n") + 1})
 
     def test_gcc_miscompiles_no_other_statement(self):
         self.assertEqual(self.miscompiled_by("clang++-19"), set())
