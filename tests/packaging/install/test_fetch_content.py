@@ -56,7 +56,7 @@ class FetchContent(unittest.TestCase):
             return command.split(" -o ")[0].split()[1:]
 
         self.assertEqual(flags_of("unrelated"), [])
-        self.assertEqual(flags_of("outside"), ["-isystem", str(build / "_deps/moldau-src/include"), "-std=gnu++2b"])
+        self.assertEqual(flags_of("outside"), ["-isystem", str(build / "_deps/moldau-src/include"), "-std=gnu++23"])
         self.assertEqual([entry["file"] for entry in commands if "/tests/" in entry["file"].partition("/_deps/")[2]], [])
         self.assertNotRegex((build / "CMakeCache.txt").read_text(), "rocksdb_FOUND|GTest_DIR|CMAKE_BUILD_TYPE:STRING=\\w")
         run("cmake", "--install", build, "--prefix", build / "prefix")
