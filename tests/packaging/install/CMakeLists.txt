@@ -11,8 +11,8 @@ target_link_libraries(streams_metrics PRIVATE moldau_streams_shared)
 set_target_properties(streams_metrics PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/bin)
 moldau_test_code(streams_metrics)
 
-# For the linters: test_examples builds it against the installed library.
-add_library(install_guest OBJECT EXCLUDE_FROM_ALL outside/guest.cpp)
+# For the linters: test_examples builds them against the installed library.
+add_library(install_guest OBJECT EXCLUDE_FROM_ALL outside/guest.cpp outside/callbacks.cpp)
 target_link_libraries(install_guest PRIVATE moldau_core)
 
 set(installed product sql_engine)

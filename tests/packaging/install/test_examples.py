@@ -16,6 +16,7 @@ from tests.streams.test_examples import PRINTED
 
 TESTS = Path(__file__).resolve().parents[2]
 GUIDE = TESTS.parent / "docs" / "guide"
+OUTSIDE = TESTS / "packaging" / "install" / "outside"
 GCC = "g++"
 OLDEST_GCC = "g++-12"
 CLANG = "clang++-19"
@@ -38,7 +39,7 @@ class Installed(WithFolder):
     def build(self, compiler, library, sources, prefix=""):
         """Returns the folder of the programs. Headers that several sources include are compiled once."""
         folder = self.folder / compiler / library
-        folder.mkdir(parents=True)
+        folder.mkdir(parents=True, exist_ok=True)
         command = [compiler, *WARNINGS, *self.flags("--cflags", library)]
         if len(sources) > 1:
             included = [name for source in sources for name in re.findall(r"#include <(.+)>", source.read_text())]
@@ -67,8 +68,10 @@ class SomeWithGcc(Installed):
         return run(program, self.broker.bootstrap, *arguments, env=self.environment)
 
     def test_a_program_of_each_library_runs(self):
-        guest = self.build(GCC, "client", [TESTS / "packaging" / "install" / "outside" / "guest.cpp"]) / "guest"
+        guest = self.build(GCC, "client", [OUTSIDE / "guest.cpp"]) / "guest"
         self.assertEqual([self.output_of(guest, mode) for mode in ("write", "read", "read")], ["", "v\n", "committed\n"])
+        callbacks = self.build(GCC, "client", [OUTSIDE / "callbacks.cpp"]) / "callbacks"
+        self.assertEqual(self.output_of(callbacks), "posted\nposted later\nlisted\nresumed\nalive: 0\n")
         in_memory = self.build(GCC, "testing", [GUIDE / "examples" / "in_memory.cpp"]) / "in_memory"
         self.assertEqual(self.output_of(in_memory), "a crate of apples, after 3 requests\n")
         join = self.build(GCC, "streams", [GUIDE / "streams" / "examples" / "page_views.cpp"]) / "page_views"
