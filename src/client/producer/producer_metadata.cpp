@@ -283,7 +283,8 @@ void producer::impl::drop_moved_connections() {
 
 /// Creates no topic: a deleted one stays deleted until something is sent to it.
 rt::task<void> producer::impl::refresh_topics_in_use() {
-  if (co_await cluster_->refresh(topics_in_use())) sync_topics();
+  const auto refreshed = co_await cluster_->refresh(topics_in_use());
+  if (refreshed) sync_topics();
 }
 
 /// Gives up what waits for partitions that went with a deleted topic. A sender may still have the old list in its hand,
