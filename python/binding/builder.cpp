@@ -113,7 +113,10 @@ class python_hooks final : public streams::interpreter_hooks {
 python_topology make_topology(bool has_canonical_keys, std::int64_t edition, std::optional<bool> watermarks,
                               std::optional<bool> load_tables_first, std::optional<bool> require_grace,
                               std::optional<bool> require_repartition, std::optional<bool> refuse_future_times,
-                              std::optional<bool> repartition_joins, std::optional<bool> derive_names) {
+                              std::optional<bool> repartition_joins, std::optional<bool> derive_names,
+                              std::optional<bool> order_table_updates, std::optional<bool> keep_written_order,
+                              std::optional<bool> probe_aggregators, std::optional<bool> refuse_stale_stores,
+                              std::optional<bool> check_processor_keys) {
   python_topology out{std::make_shared<streams::topology>(), std::make_shared<std::atomic<bool>>(false)};
   const auto hooks = std::make_shared<python_hooks>();
   if (!has_canonical_keys) hooks->fix_key_form(false);
@@ -125,7 +128,12 @@ python_topology make_topology(bool has_canonical_keys, std::int64_t edition, std
                                         .require_repartition = require_repartition,
                                         .refuse_future_times = refuse_future_times,
                                         .repartition_joins = repartition_joins,
-                                        .derive_names = derive_names});
+                                        .derive_names = derive_names,
+                                        .order_table_updates = order_table_updates,
+                                        .keep_written_order = keep_written_order,
+                                        .probe_aggregators = probe_aggregators,
+                                        .refuse_stale_stores = refuse_stale_stores,
+                                        .check_processor_keys = check_processor_keys});
   return out;
 }
 

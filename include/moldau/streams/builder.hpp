@@ -53,6 +53,19 @@ struct builder_options {
   /// The stores and internal topics of joins, `to_table` and `suppress` are named after the names that you have given
   /// to them or to their tables, instead of their positions. So they stay when you add an earlier step.
   std::optional<bool> derive_names = {};
+  /// With watermarks, joins and aggregates of tables send their updates in the order of time, and so does
+  /// `repartition()` before `to`. That costs a store and a delay.
+  std::optional<bool> order_table_updates = {};
+  /// Records with equal times in different inputs are processed in the order in which they were written.
+  std::optional<bool> keep_written_order = {};
+  /// An aggregate reports records that are out of order only if their order matters to its function. To find that out,
+  /// it calls the function a few more times, on copies.
+  std::optional<bool> probe_aggregators = {};
+  /// The application refuses to start, instead of warning, if a changed program would give a store wrong rows: after a
+  /// table's topic was replaced, and in Python after a change of the steps before a table's store.
+  std::optional<bool> refuse_stale_stores = {};
+  /// The application warns if a processor's store has the same keys in two tasks.
+  std::optional<bool> check_processor_keys = {};
 };
 
 /// For the constructor of `builder`. An unknown edition is a mistake of the topology.

@@ -25,10 +25,10 @@ Typed = Union[type[V], Rows[V]]
 class Builder:
     """Describes what an application does: Kafka's StreamsBuilder. Use it on one thread at a time.
 
-    `edition=2027` turns on `watermarks`, `load_tables_first`, `repartition_joins`, `derive_names`, `require_grace`,
-    `require_repartition` and `refuse_future_times`. It makes exactly-once the default `guarantee` of the application, and
-    state refuses a value that would lose its type. A function's result of None is an error, and JSON's fractions pass
-    `isinstance(number, float)`. A setting that you pass wins. Without an edition, the defaults are Kafka Streams'.
+    `edition=2027` turns on `watermarks` and all settings that follow it, which the manual's page on editions explains.
+    It makes exactly-once the default `guarantee` of the application, and state refuses a value that would lose its type.
+    A function's result of None is an error, and JSON's fractions pass `isinstance(number, float)`. A setting that you pass
+    wins. Without an edition, the defaults are Kafka Streams'.
 
     `key` and `value` are the serdes of every topic and result that names none. Mistakes in the graph, such as a name
     that is used twice, are raised when an application or a driver starts.
@@ -41,11 +41,15 @@ class Builder:
                  canonical_keys: bool = True, watermarks: bool | None = None, load_tables_first: bool | None = None,
                  require_grace: bool | None = None, require_repartition: bool | None = None,
                  refuse_future_times: bool | None = None, repartition_joins: bool | None = None,
-                 derive_names: bool | None = None) -> None:
+                 derive_names: bool | None = None, order_table_updates: bool | None = None,
+                 keep_written_order: bool | None = None, probe_aggregators: bool | None = None,
+                 refuse_stale_stores: bool | None = None, check_processor_keys: bool | None = None) -> None:
         if edition is not None and not isinstance(edition, int):
             raise TypeError(f"an edition is a year, such as 2027, not {edition!r}")
         native = _native.topology(canonical_keys, edition or 0, watermarks, load_tables_first, require_grace,
-                                  require_repartition, refuse_future_times, repartition_joins, derive_names)
+                                  require_repartition, refuse_future_times, repartition_joins, derive_names,
+                                  order_table_updates, keep_written_order, probe_aggregators, refuse_stale_stores,
+                                  check_processor_keys)
         if edition:
             count_as_floats()
         self._graph = Graph(Formats(as_serde(key, TEXT), as_serde(value, JSON)), native, bool(edition))

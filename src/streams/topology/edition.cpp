@@ -28,7 +28,7 @@ struct edition_defaults {
   bool order_table_updates = false;
   bool keep_written_order = false;
   bool probe_aggregators = false;
-  bool refuse_incomplete_stores = false;
+  bool refuse_stale_stores = false;
   bool check_processor_keys = false;
 };
 
@@ -47,7 +47,7 @@ constexpr std::array<edition_defaults, 2> editions{{
      .order_table_updates = true,
      .keep_written_order = true,
      .probe_aggregators = true,
-     .refuse_incomplete_stores = true,
+     .refuse_stale_stores = true,
      .check_processor_keys = true},
 }};
 
@@ -78,11 +78,11 @@ void choose_defaults(topology& in, const builder_options& options) {
   parts.refuses_future_times = options.refuse_future_times.value_or(edition->refuse_future_times);
   parts.repartitions_joins = options.repartition_joins.value_or(edition->repartition_joins);
   parts.derives_names = options.derive_names.value_or(edition->derive_names);
-  parts.orders_table_updates = edition->order_table_updates;
-  parts.keeps_written_order = edition->keep_written_order;
-  parts.probes_aggregators = edition->probe_aggregators;
-  parts.refuses_incomplete_stores = edition->refuse_incomplete_stores;
-  parts.checks_processor_keys = edition->check_processor_keys;
+  parts.orders_table_updates = options.order_table_updates.value_or(edition->order_table_updates);
+  parts.keeps_written_order = options.keep_written_order.value_or(edition->keep_written_order);
+  parts.probes_aggregators = options.probe_aggregators.value_or(edition->probe_aggregators);
+  parts.refuses_stale_stores = options.refuse_stale_stores.value_or(edition->refuse_stale_stores);
+  parts.checks_processor_keys = options.check_processor_keys.value_or(edition->check_processor_keys);
   if (options.watermarks.value_or(edition->watermarks)) in.use_watermarks(default_idle_time);
 }
 

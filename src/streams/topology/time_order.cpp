@@ -73,12 +73,14 @@ class order_planner {
       if (parts_.at(name).depends_on_order) plan_step(parts_.at(name));
       if (parts_.at(name).aggregates_in_order) plan_aggregate(parts_.at(name));
     }
-    if (!parts_.orders_table_updates) return;
-    for (const std::string& name : parts_.order) {
-      const node_spec& node = parts_.at(name);
-      if (node.joins_tables || node.counts_group_members || is_count_in_order(node)) plan_updates(node);
-      if (node.kind == node_kind::sink && !parts_.is_internal(node.sink.topic)) plan_output(node);
+    if (parts_.orders_table_updates) {
+      for (const std::string& name : parts_.order) {
+        const node_spec& node = parts_.at(name);
+        if (node.joins_tables || node.counts_group_members || is_count_in_order(node)) plan_updates(node);
+        if (node.kind == node_kind::sink && !parts_.is_internal(node.sink.topic)) plan_output(node);
+      }
     }
+    if (!parts_.keeps_written_order) return;
     for (const auto& [source, writers] : writers_) plan_equal_times(parts_.at(source));
   }
 

@@ -217,15 +217,10 @@ struct topology_parts {
   bool repartitions_joins = false;
   bool derives_names = false;
   std::optional<bool> loads_tables_first;
-  /// From the edition alone. Computed tables send their updates in the order of time, which costs a store and a delay.
   bool orders_table_updates = false;
-  /// Records of equal time in different inputs are processed in the order in which they were written.
   bool keeps_written_order = false;
-  /// See `probed_values`. The probe calls the program's function more often.
   bool probes_aggregators = false;
-  /// A store that may lack earlier records stops the start. Otherwise it only gets a warning.
-  bool refuses_incomplete_stores = false;
-  /// See `warn_of_shared_processor_keys`.
+  bool refuses_stale_stores = false;
   bool checks_processor_keys = false;
   std::vector<std::string> mistakes;
   /// Likely mistakes, which the application and the driver log at their start.

@@ -68,6 +68,13 @@ class NewVersions(ClusterCase):
             self.application(self.summing(2), edition=None).start().close()
         self.assertIn("steps before store s have changed", logs.output[0])
 
+    def test_the_refusal_of_stale_stores_has_a_setting_of_its_own(self):
+        self.send(self.input, 1)
+        self.run_until(self.summing(1), {"all": 12})
+        with self.assertLogs("moldau.streams", "WARNING") as logs:
+            self.application(self.summing(2), refuse_stale_stores=False).start().close()
+        self.assertIn("steps before store s have changed", logs.output[0])
+
     def test_another_key_field_before_a_streams_state_is_refused(self):
         def counting(stream):
             return stream.map_with_state(0, lambda n, _: (n + 1, n + 1), "s").to_table("t")

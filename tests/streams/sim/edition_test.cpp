@@ -60,6 +60,20 @@ TEST(StreamsEdition, EachSettingWinsOverIt) {
   EXPECT_THAT(mistakes_of(views_by_country({.edition = 2026})), HasSubstr("there is no edition 2026"));
 }
 
+TEST(StreamsEdition, ATablesAggregateSortsItsChangesOnlyWithOrderTableUpdates) {
+  const auto count_stores = [](const builder_options& options) {
+    builder flow(options);
+    static_cast<void>(flow.table<text, text>("users", {.name = "users"})
+                          .group_by([](const text& user, const text& country) { return std::pair(country, user); })
+                          .count({.name = "s"}));
+    return flow.graph()->parts().stores.size();
+  };
+  const std::size_t unsorted = count_stores({.watermarks = true});
+  EXPECT_EQ(count_stores({.edition = 2027}), unsorted + 1);
+  EXPECT_EQ(count_stores({.edition = 2027, .order_table_updates = false}), unsorted);
+  EXPECT_EQ(count_stores({.watermarks = true, .order_table_updates = true}), unsorted + 1);
+}
+
 TEST(StreamsEdition, EveryWindowMustStateItsGrace) {
   EXPECT_THAT(mistakes_of(views_by_country({.edition = 2027}, tumbling(1h))), HasSubstr("add .grace(30s)"));
   for (const bool is_stated : {false, true}) {

@@ -104,6 +104,12 @@ TEST_P(EqualTimes, KeepTheirOrderThroughAMergeAndAnotherKey) {
   expect_paths_in_order({"views", "clicks"}, 300ms);
 }
 
+TEST_P(EqualTimes, KeepTheirOrderWithTheSettingAlone) {
+  flow_ = builder({.watermarks = true, .keep_written_order = true});
+  collect_paths(read_by_second("clicks").merge(read_by_second("views")));
+  expect_paths_in_order({"views", "clicks"}, 300ms);
+}
+
 TEST_P(EqualTimes, KeepTheirOrderThroughAMerge) {
   collect(read_by_second("clicks").merge(read_by_second("views")).group_by_key());
   expect_paths_in_order({"views", "clicks"}, 300ms);

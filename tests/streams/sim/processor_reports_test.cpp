@@ -67,6 +67,15 @@ TEST_F(ProcessorReports, NameSuchAStoreInALongBacklog) {
   EXPECT_TRUE(app_.has_warned(shared_keys));
 }
 
+TEST_F(ProcessorReports, LeaveOutSuchAStoreWithoutCheckProcessorKeys) {
+  flow_ = builder({.edition = 2027, .check_processor_keys = false});
+  flow_.add_store(make_key_value_store("seen"));
+  send_to_both_partitions(5);
+  run(flow_.stream<text, text>("in"));
+  EXPECT_EQ(cluster_.read("out").size(), 10);
+  EXPECT_FALSE(app_.has_warned(shared_keys));
+}
+
 TEST_F(ProcessorReports, HaveARemedyForSuchAStore) {
   send_to_both_partitions(5);
   run(flow_.stream<text, text>("in").select_key([](const text& value) { return value; }).repartition());

@@ -478,6 +478,21 @@ TEST_P(Watermarks, AnAggregateReportsAKeyWhoseRecordsAreOutOfOrder) {
   EXPECT_FALSE(instance_.has_warned("count processed"));
 }
 
+TEST_P(Watermarks, AProbedAggregateIsReportedOnlyIfItsFunctionDependsOnTheOrder) {
+  flow_ = builder({.probe_aggregators = true});
+  flow_.use_watermarks(3s);
+  const auto orders = flow_.stream<text, text>("in").group_by_key();
+  static_cast<void>(orders.reduce([](const text&, const text& last) { return last; }, {.step = "last"}));
+  static_cast<void>(orders.reduce([](const text& a, const text& b) { return std::max(a, b); }, {.step = "highest"}));
+  for (const int second : {100, 200, 140})
+    cluster_.send("in", {"a", std::to_string(second), start_ms_ + (second * 1'000L)}, partition_id(0));
+  cluster_.flush();
+  start();
+  cluster_.live(10s);
+  EXPECT_TRUE(instance_.has_warned("last processed"));
+  EXPECT_FALSE(instance_.has_warned("highest processed"));
+}
+
 TEST_P(Watermarks, AWriterWithASlowClockIsReported) {
   flow_.use_watermarks(5s);
   write_results(by_shop().group_by_key().windowed(tumbling(10s)).emit_on_close().count());

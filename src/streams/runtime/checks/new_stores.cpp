@@ -161,7 +161,7 @@ result<void> check_table_topics(const application_plan& plan, const application_
       plan.application_id);
   // With at-least-once, a later task may commit before the first commit of the table's topic.
   const bool is_certain = !found->is_recreated || options.guarantee == guarantee::exactly_once;
-  if (is_certain && plan.parts().refuses_incomplete_stores) return fail(errc::invalid_argument, problem);
+  if (is_certain && plan.parts().refuses_stale_stores) return fail(errc::invalid_argument, problem);
   options.client.log(client::log_severity::warn, problem);
   return {};
 }
@@ -195,7 +195,7 @@ result<void> check_changed_steps(const application_plan& plan, const application
     problem += fmt::format(R"(. If the change gives the same results for all earlier records, or if you accept the )"
                            R"(difference, {}accept_steps="{}"))",
                            how, contents.steps);
-    if (contents.depends_on_steps && parts.refuses_incomplete_stores) return fail(errc::invalid_argument, problem);
+    if (contents.depends_on_steps && parts.refuses_stale_stores) return fail(errc::invalid_argument, problem);
   }
   options.client.log(client::log_severity::warn, problem);
   return {};
