@@ -16,16 +16,10 @@ bool order_probe::may_depend_on_order(const void* aggregate, const untyped_recor
   untyped_record other = late;
   other.value = previous_->get();
   try {
-    const std::string start(as_text(bytes_.write(aggregate).value()));
-    const std::string with_late = add_to_copy(start, late);
-    const std::string with_other = add_to_copy(start, other);
-    const std::string with_both = add_to_copy(with_late, other);
-    if (with_both != add_to_copy(with_other, late)) {
-      depends_on_order_ = true;
-    } else if (with_both != with_late || with_late != with_other) {
-      // Two equal records prove nothing about a last value.
-      depends_on_order_ = false;
-    }
+    std::optional<bool> found = compare_orders(std::string(as_text(bytes_.write(aggregate).value())), late, other);
+    // An aggregate may ignore both records. Only a new one then tells a maximum from a first value.
+    if (!found) found = compare_orders(std::nullopt, late, other);
+    if (found) depends_on_order_ = found;
   } catch (...) {
     if (is_broken_invariant()) throw;
     depends_on_order_ = true;
@@ -33,10 +27,26 @@ bool order_probe::may_depend_on_order(const void* aggregate, const untyped_recor
   return depends_on_order_.value_or(true);
 }
 
-std::string order_probe::add_to_copy(const std::string& aggregate, const untyped_record& in) {
-  read_stored(*copy_, as_bytes(aggregate));
-  how_.add(*copy_, in);
-  return std::string(as_text(bytes_.write(copy_->get()).value()));
+std::optional<bool> order_probe::compare_orders(const std::optional<std::string>& start, const untyped_record& late,
+                                                const untyped_record& other) {
+  const std::string with_late = add_to_copy(start, late);
+  const std::string with_other = add_to_copy(start, other);
+  const std::string with_both = add_to_copy(with_late, other);
+  if (with_both != add_to_copy(with_other, late)) return true;
+  // Two equal records prove nothing about a last value.
+  if (with_both == with_late && with_late == with_other) return std::nullopt;
+  return false;
+}
+
+std::string order_probe::add_to_copy(const std::optional<std::string>& aggregate, const untyped_record& in) {
+  const std::unique_ptr<any_value> copy = how_.value->make_value();
+  if (aggregate) {
+    read_stored(*copy, as_bytes(*aggregate));
+  } else if (how_.begin) {
+    how_.begin(*copy);
+  }
+  how_.add(*copy, in);
+  return std::string(as_text(bytes_.write(copy->get()).value()));
 }
 
 void window_order_check::init(context& node, const aggregation& how, const serde_ptr& values) {

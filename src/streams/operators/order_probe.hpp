@@ -17,7 +17,7 @@ class order_probe {
  public:
   /// `how` must outlive this object. `values` is the serde of the aggregate's input.
   order_probe(const aggregation& how, const serde_ptr& values)
-      : how_(how), previous_(values->make_value()), copy_(how.value->make_value()), bytes_(how.value) {}
+      : how_(how), previous_(values->make_value()), bytes_(how.value) {}
 
   void remember(const untyped_record& in) {
     if (is_probing()) previous_->assign(in.value);
@@ -27,11 +27,14 @@ class order_probe {
 
  private:
   [[nodiscard]] bool is_probing() const;
-  [[nodiscard]] std::string add_to_copy(const std::string& aggregate, const untyped_record& in);
+  /// Whether the two orders give different results; no value if the records can't show that. Without `start`, it begins
+  /// with a new aggregate.
+  [[nodiscard]] std::optional<bool> compare_orders(const std::optional<std::string>& start, const untyped_record& late,
+                                                   const untyped_record& other);
+  [[nodiscard]] std::string add_to_copy(const std::optional<std::string>& aggregate, const untyped_record& in);
 
   const aggregation& how_;
   std::unique_ptr<any_value> previous_;
-  std::unique_ptr<any_value> copy_;
   value_writer bytes_;
   int probes_ = 0;
   std::optional<bool> depends_on_order_;

@@ -483,6 +483,9 @@ TEST_P(Watermarks, AProbedAggregateIsReportedOnlyIfItsFunctionDependsOnTheOrder)
   flow_.use_watermarks(3s);
   const auto orders = flow_.stream<text, text>("in").group_by_key();
   static_cast<void>(orders.reduce([](const text&, const text& last) { return last; }, {.step = "last"}));
+  static_cast<void>(orders.reduce([](const text& first, const text&) { return first; }, {.step = "first"}));
+  static_cast<void>(orders.aggregate(
+      text(), [](text& low, const text& next) { low = low.empty() ? next : std::min(low, next); }, {.step = "lowest"}));
   static_cast<void>(orders.reduce([](const text& a, const text& b) { return std::max(a, b); }, {.step = "highest"}));
   for (const int second : {100, 200, 140})
     cluster_.send("in", {"a", std::to_string(second), start_ms_ + (second * 1'000L)}, partition_id(0));
@@ -490,6 +493,8 @@ TEST_P(Watermarks, AProbedAggregateIsReportedOnlyIfItsFunctionDependsOnTheOrder)
   start();
   cluster_.live(10s);
   EXPECT_TRUE(instance_.has_warned("last processed"));
+  EXPECT_TRUE(instance_.has_warned("first processed"));
+  EXPECT_FALSE(instance_.has_warned("lowest processed"));
   EXPECT_FALSE(instance_.has_warned("highest processed"));
 }
 
