@@ -1,6 +1,7 @@
 #pragma once
 
-// result.hpp includes this header for compilers that need it; it is not for use by itself.
+// result.hpp includes this header for compilers that need it. For other compilers it is empty.
+#if __cpp_range_based_for < 202211L
 
 #include <expected>
 #include <functional>
@@ -131,3 +132,5 @@ class std::expected<T, E> : public std::expected<T, moldau::detail::stored_error
     }
   }
 };
+
+#endif
