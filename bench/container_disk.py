@@ -1,6 +1,7 @@
 """A disk whose writes a control group limits, as a container's may be. Needs root."""
 
 import contextlib
+import ctypes
 import os
 import subprocess
 from pathlib import Path
@@ -14,6 +15,15 @@ IS_VERSION_1 = (GROUPS / "blkio").is_dir()
 SECTOR_BYTES = 512
 
 
+def create_memory_file() -> int:
+    """conda-forge's Python is built for old systems, so it lacks `os.memfd_create`."""
+    close_on_exec = 1
+    descriptor: int = ctypes.CDLL(None, use_errno=True).memfd_create(b"disk", close_on_exec)
+    if descriptor < 0:
+        raise OSError(ctypes.get_errno(), os.strerror(ctypes.get_errno()))
+    return descriptor
+
+
 class ContainerDisk:
     """XFS on a loop device in memory, mounted at `path`. Call `remove` once its processes have ended."""
 
@@ -21,7 +31,7 @@ class ContainerDisk:
         self.path = folder / "mounted"
         self.path.mkdir(parents=True)
         with contextlib.ExitStack() as made:
-            memory = os.memfd_create("disk")
+            memory = create_memory_file()
             made.callback(os.close, memory)
             os.ftruncate(memory, size_mb << 20)
             image = f"/proc/{os.getpid()}/fd/{memory}"
