@@ -50,7 +50,8 @@ result<bool> settle_compaction(rt::file_system& files, const std::string& direct
     } else if (!entry.name.ends_with(names::deleted) && !entry.name.ends_with(".tmp")) {
       continue;
     }
-    MOLDAU_TRY(files.remove(path(entry.name)));
+    // After a truncation, the log's deletion queue may be removing the same file.
+    MOLDAU_TRY(remove_files(files, {path(entry.name)}));
     changed = true;
   }
   // A swap file beside a cleaned one below it belongs to a round that hadn't renamed all its files.
