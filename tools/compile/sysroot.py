@@ -19,7 +19,10 @@ def output(*words: str) -> str:
 
 def debian_mirror() -> str:
     query = ("apt-get", "indextargets", "--format", "$(REPO_URI)", "Created-By: Packages", "Label: Debian")
-    return (output(*query).split() or ["http://deb.debian.org/debian"])[0]
+    mirrors = output(*query).split()
+    if not mirrors:
+        sys.exit("dev: apt knows no mirror of Debian; run apt-get update")
+    return mirrors[0]
 
 
 def apt_options() -> list[str]:

@@ -6,13 +6,11 @@ others, so that `./dev up` and `./dev test` work on a bare Debian 12.
 
 import fcntl
 import hashlib
-import io
 import re
 import shutil
 import subprocess
 import sys
 import tarfile
-import urllib.request
 import venv
 from collections.abc import Callable
 from functools import partial
@@ -20,7 +18,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 HOME = Path(__file__).resolve().parents[2] / "build" / "toolchains"
-MAVEN_URL = "https://repo.maven.apache.org/maven2/org/apache/maven/apache-maven/3.10.3/apache-maven-3.10.3-bin.tar.gz"
+MAVEN_ARTIFACT = "org.apache.maven:apache-maven:3.10.3:tar.gz:bin"
 MAVEN_SHA256 = "b1700e1b386c37af31b844749c33b478b7074646af6bd7f399eede47538176a1"
 
 
@@ -49,13 +47,16 @@ def install_from_conda(package: str, folder: Path, version: str) -> Path:
 
 
 def install_maven(folder: Path, _version: str) -> Path:
-    with urllib.request.urlopen(MAVEN_URL, timeout=60) as response:
-        content = response.read()
-    if hashlib.sha256(content).hexdigest() != MAVEN_SHA256:
-        raise OSError(f"{MAVEN_URL} doesn't have the expected hash")
-    with tarfile.open(fileobj=io.BytesIO(content)) as archive:
+    """conda-forge has only an older Maven. That one downloads the required one, with the user's own settings."""
+    older = shutil.which("mvn") or install_from_conda("maven", folder / "older", "3") / "mvn"
+    subprocess.run([older, "--quiet", "--batch-mode", "org.apache.maven.plugins:maven-dependency-plugin:3.11.0:copy",
+                    f"-Dartifact={MAVEN_ARTIFACT}", f"-DoutputDirectory={folder}"], check=True)
+    download = next(folder.glob("*.tar.gz"))
+    if hashlib.sha256(download.read_bytes()).hexdigest() != MAVEN_SHA256:
+        raise OSError(f"{MAVEN_ARTIFACT} doesn't have the expected hash")
+    with tarfile.open(download) as archive:
         archive.extractall(folder)
-    return next(folder.glob("*/bin"))
+    return next(folder.glob("apache-maven-*/bin"))
 
 
 TOOLCHAINS = {

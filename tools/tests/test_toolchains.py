@@ -65,3 +65,12 @@ class Installation(unittest.TestCase):
     def test_a_toolchain_that_cannot_be_installed_is_named_with_the_cause(self):
         with self.assertRaisesRegex(SystemExit, "needs Java 25 or later.*micromamba isn't on the PATH"):
             toolchains.ensure("Java")
+
+    def test_a_download_of_maven_with_another_hash_is_refused(self):
+        older = self.folder / "system/mvn"
+        write_program(older, "Apache Maven 3.8.7")
+        download = self.folder / "toolchains/mvn/apache-maven.tar.gz"
+        with older.open("a") as script:
+            script.write(f'[ "$1" = --version ] || {{ /bin/mkdir {download.parent}; echo other >{download}; }}\n')
+        with self.assertRaisesRegex(SystemExit, "needs Maven 3.10 or later.*doesn't have the expected hash"):
+            toolchains.ensure("Maven")
