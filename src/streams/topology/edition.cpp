@@ -51,6 +51,16 @@ constexpr std::array<edition_defaults, 2> editions{{
      .check_processor_keys = true},
 }};
 
+constexpr std::string_view watermark_warning = " has no effect without watermarks: turn them on, or remove the setting";
+
+void warn_of_missing_watermarks(topology_parts& parts, const builder_options& options) {
+  const auto warn = [&](std::string_view setting) {
+    parts.warnings.push_back(fmt::format("the builder's {}{}", setting, watermark_warning));
+  };
+  if (options.repartition_joins.value_or(false)) warn("repartition_joins");
+  if (options.order_table_updates.value_or(false)) warn("order_table_updates");
+}
+
 /// Whether the topic's tasks read another topic too, or are about to because `table_node` is being joined.
 bool meets_other_input(const topology_parts& parts, const std::string& topic, const std::string& table_node) {
   return std::ranges::any_of(subtopologies_of(parts), [&](const subtopology& group) {
@@ -83,7 +93,15 @@ void choose_defaults(topology& in, const builder_options& options) {
   parts.probes_aggregators = options.probe_aggregators.value_or(edition->probe_aggregators);
   parts.refuses_stale_stores = options.refuse_stale_stores.value_or(edition->refuse_stale_stores);
   parts.checks_processor_keys = options.check_processor_keys.value_or(edition->check_processor_keys);
-  if (options.watermarks.value_or(edition->watermarks)) in.use_watermarks(default_idle_time);
+  if (options.watermarks.value_or(edition->watermarks)) {
+    in.use_watermarks(default_idle_time);
+  } else {
+    warn_of_missing_watermarks(parts, options);
+  }
+}
+
+void withdraw_watermark_warnings(topology_parts& parts) {
+  std::erase_if(parts.warnings, [](const std::string& warning) { return warning.ends_with(watermark_warning); });
 }
 
 std::string spell_disabled(const topology_parts& parts, std::string_view setting) {

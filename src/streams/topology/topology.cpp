@@ -10,6 +10,7 @@
 #include "base/topic_name.hpp"
 #include "moldau/streams/table_joins.hpp"
 #include "streams/state/versioned_store.hpp"
+#include "streams/topology/edition.hpp"
 #include "streams/topology/step_names.hpp"
 #include "streams/topology/time_order.hpp"
 #include "streams/topology/topology_parts.hpp"
@@ -215,6 +216,7 @@ void topology::add_global_store(store_spec what, std::string source_name, source
 void topology::use_watermarks(std::chrono::milliseconds idle) {
   if (idle <= idle.zero() || idle > std::chrono::years(1)) add_mistake("the idle time must be from 1 ms to a year");
   parts_->watermark_idle_ms = idle.count();
+  withdraw_watermark_warnings(*parts_);
   plan_time_order(*this);
 }
 

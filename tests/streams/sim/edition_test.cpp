@@ -74,6 +74,17 @@ TEST(StreamsEdition, ATablesAggregateSortsItsChangesOnlyWithOrderTableUpdates) {
   EXPECT_EQ(count_stores({.watermarks = true, .order_table_updates = true}), unsorted + 1);
 }
 
+TEST(StreamsEdition, ASettingThatNeedsWatermarksWarnsWithoutThem) {
+  const auto warnings_of = [](const builder& flow) { return flow.graph()->parts().warnings; };
+  builder flow({.repartition_joins = true, .order_table_updates = true});
+  EXPECT_THAT(warnings_of(flow), ElementsAre(HasSubstr("repartition_joins has no effect without watermarks"),
+                                             HasSubstr("order_table_updates has no effect without watermarks")));
+  flow.use_watermarks();
+  EXPECT_THAT(warnings_of(flow), IsEmpty());
+  EXPECT_THAT(warnings_of(builder({.edition = 2027, .order_table_updates = true})), IsEmpty());
+  EXPECT_THAT(warnings_of(builder({.edition = 2027, .watermarks = false})), IsEmpty());
+}
+
 TEST(StreamsEdition, EveryWindowMustStateItsGrace) {
   EXPECT_THAT(mistakes_of(views_by_country({.edition = 2027}, tumbling(1h))), HasSubstr("add .grace(30s)"));
   for (const bool is_stated : {false, true}) {
