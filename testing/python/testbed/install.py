@@ -33,8 +33,10 @@ TRANSACTION_PROGRAMS = ROOT / "tests" / "broker" / "transactions" / "java"
 PYTHON = PEERS / "python" / "bin" / "python3"
 # The packages of confluent-kafka's serializers, for PYTHON's PYTHONPATH.
 SERIALIZERS = PEERS / "serializers"
-# The first compiler tier and the serial collector suit short runs on few cores.
-QUICK_JVM = ["-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-Xshare:auto", "-XX:-UsePerfData"]
+# The first compiler tier and the serial collector suit short runs on few cores. Without native access, Java 25 prints a
+# warning into output that tests compare, as soon as a client loads a compression library.
+QUICK_JVM = ["-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-Xshare:auto", "-XX:-UsePerfData",
+             "--enable-native-access=ALL-UNNAMED"]
 
 
 def run(*command: object, cwd: Path | None = None, env: dict[str, str] | None = None, attempts: int = 3) -> str:
