@@ -102,10 +102,11 @@ def changes(folder: str) -> list[Request]:
         Request("PUT", "/connectors/new/resume"),
         runs("new"),
         *(Request("PUT", f"/connectors/none/{what}") for what in ("pause", "resume", "stop")),
+        # This answer shows the current states, so it comes first: Kafka's status may not show a restart until later.
+        Request("POST", "/connectors/new/restart?includeTasks=true&onlyFailed=true"),
         Request("POST", "/connectors/new/restart"),
         Request("POST", "/connectors/new/restart?includeTasks=true"),
         runs("new"),
-        Request("POST", "/connectors/new/restart?includeTasks=true&onlyFailed=true"),
         Request("POST", "/connectors/none/restart"),
         Request("POST", "/connectors/none/restart?includeTasks=true"),
         runs("new"),
