@@ -268,7 +268,13 @@ void metadata_log::take(const shared_bytes& frame, const wire::protocol::fetch_r
     records = frame.slice(static_cast<std::size_t>(view.data() - frame.data()), view.size());
   }
   check_batches(records);
-  carry_out_or_fail(quorum_.append_fetched(records, partition.high_watermark));
+  // Voters that were rolled back can elect a second leader in an old epoch. The check for divergence trusts epochs, so
+  // it misses that leader's records.
+  const auto first = wire::batch_iterator(records).next();
+  const bool has_other_history = first && *first && (*first)->leader_epoch() < quorum_.next_fetch().end.epoch;
+  auto appended = quorum_.append_fetched(records, partition.high_watermark);
+  if (!appended && has_other_history) appended.error().message += fmt::format(". {}", lost_metadata_advice);
+  carry_out_or_fail(std::move(appended));
 }
 
 rt::task<result<void>> metadata_log::fetch_snapshot(rt::endpoint from, raft::log_request request,
