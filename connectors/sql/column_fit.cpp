@@ -253,7 +253,11 @@ result<value> fit_text(const value& one, const column& into) {
 }  // namespace
 
 std::unexpected<error> refuse_value(const column& into, std::string_view what) {
-  return fail(row_refused, "The column " + into.name + " (" + into.declared + ") can't hold " + std::string(what));
+  std::string type = into.declared;
+  if (into.type == column_type::numeric && into.precision > 0 && !type.contains('(')) {
+    type += "(" + std::to_string(into.precision) + "," + std::to_string(into.scale) + ")";
+  }
+  return fail(row_refused, "The column " + into.name + " (" + type + ") can't hold " + std::string(what));
 }
 
 std::unexpected<error> refuse_rounding(const column& into) {

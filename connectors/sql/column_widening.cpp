@@ -72,6 +72,17 @@ std::string wider_column_type(const database& to, const column& into, const layo
   return wider_number_type(to, into, from);
 }
 
+std::string fraction_column_type(const database& to, const column& into, const layout_field& from) {
+  const bool is_integer = integer_digits(into.type) > 0;
+  if (!is_integer && (into.type != column_type::numeric || into.precision == 0)) return {};
+  const std::int32_t scale = is_integer ? 0 : into.scale;
+  if (from.type.type() == schema_type::float64) return scale == 0 ? to.any_number_type() : "";
+  if (from.type.name() != decimal_name || from.type.scale() <= scale) return {};
+  // MySQL's widest decimal has no room for one more digit.
+  const std::string exact = wider_number_type(to, into, from);
+  return exact.empty() ? to.type_for(schema::decimal(from.type.scale()), false) : exact;
+}
+
 schema infer_time_type(const value& text) {
   const data::logical_kind kind = apparent_time_kind(text.text());
   if (kind == data::logical_kind::none) return {};

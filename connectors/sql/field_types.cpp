@@ -59,6 +59,8 @@ std::string field_types::check(const database& in, const std::string& topic, con
     return subject + " is " + type + ", but " + target + ", so " + misfit + advice;
   }
   if (last.empty() || last == type) return {};
+  // A view's numbers may gain fractions, and a column that can't hold them was reported above.
+  if (field.is_view_column && into.type == column_type::numeric) return {};
   // Computed decimals may differ in their scale from record to record.
   if (into.type == column_type::numeric && last.starts_with("Decimal") && type.starts_with("Decimal")) return {};
   return subject + " has changed from " + last + " to " + type + ", and " + target + advice;

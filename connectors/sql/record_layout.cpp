@@ -63,9 +63,8 @@ bool holds_placeholder(const record& one, const layout_field& field, const sink_
   return options.placeholder.matches(part_at(one.value, field.index));
 }
 
-bool has_view_key(const record& one, const sink_options& options) {
-  return options.keys == key_mode::record_key && options.mode == insert_mode::upsert && options.key_fields.empty() &&
-         is_structure(one.key) && std::ranges::count(one.headers, "moldau.view", &header::name) > 0;
+bool is_from_view(const record& one) {
+  return std::ranges::count(one.headers, "moldau.view", &header::name) > 0;
 }
 
 bool would_repeat_row(const record& one, const sink_options& options) {
@@ -77,6 +76,11 @@ bool is_outside_day(const value& us) {
 }
 
 }  // namespace
+
+bool has_view_key(const record& one, const sink_options& options) {
+  return options.keys == key_mode::record_key && options.mode == insert_mode::upsert && options.key_fields.empty() &&
+         is_structure(one.key) && is_from_view(one);
+}
 
 bool upserts_null_key(const record& one, const sink_options& options) {
   return has_view_key(one, options) && !one.value.is_null() && std::ranges::any_of(one.key.items(), &value::is_null);
@@ -200,6 +204,7 @@ result<void> record_layout::add_values(const record& one, const sink_options& op
     if (!options.value_fields.empty() && !has(options.value_fields, name)) return;
     fields_.push_back({std::string(name), type, false, from, index});
     fields_.back().is_inferred = !one.value_schema && (from == origin::map_entry || from == origin::value);
+    fields_.back().is_view_column = from == origin::value_field && is_from_view(one);
     fields_.back().has_inferred_scale =
         type && type.name() == decimal_name &&
         (data::has_inferred_scales(one.value.type()) || (!one.value.type() && one.value.find("_id") != nullptr));

@@ -27,6 +27,8 @@ struct layout_field {
   bool is_inferred = false;
   /// The next record's decimal may have another scale.
   bool has_inferred_scale = false;
+  /// A materialized view's column outside its key. The view may add such columns, or give them fractions.
+  bool is_view_column = false;
   /// A part of a materialized view's key, which may be null as any group may.
   bool is_nullable_key = false;
   bool is_null_key = false;
@@ -39,6 +41,9 @@ struct layout_field {
   /// The record holds a time outside the day here, as MySQL's TIME may.
   bool is_long_time = false;
 };
+
+/// Whether the record upserts or deletes a materialized view's row by the view's own key.
+[[nodiscard]] bool has_view_key(const connect::record& one, const sink_options& options);
 
 /// Whether the record upserts a view's row whose key has a null. No index finds that row, so it must be deleted first.
 [[nodiscard]] bool upserts_null_key(const connect::record& one, const sink_options& options);

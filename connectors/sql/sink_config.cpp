@@ -142,8 +142,8 @@ config_definition sink_definition() {
        .group = tables_group},
       {.name = "auto.evolve",
        .type = config_type::boolean,
-       .doc = "Adds columns that are missing. Unless it is set, only records without a schema add columns, and only "
-              "with auto.create=true and errors.tolerance=none",
+       .doc = "Adds columns that are missing. Unless it is set, only a view's records and those without a schema add "
+              "columns, and only with auto.create=true and errors.tolerance=none",
        .group = tables_group},
       {.name = "auto.drop.not.null",
        .type = config_type::boolean,

@@ -234,6 +234,33 @@ result<bool> sql_sink_task::verify_target(const record& first, owned_partition& 
   return false;
 }
 
+/// For a partition of which the database has no position, although an earlier database may have got its records.
+/// False: the consumer starts over. That is safe only for a view, because other records may be in other tables.
+result<bool> sql_sink_task::verify_new_database(const record& first, owned_partition& of) {
+  if (first.original_offset == 0) return true;
+  const topic_lookup topics(*context_);
+  const std::int64_t group_offset = topics.group_offset(first.original_topic, first.original_partition).value_or(0);
+  if (group_offset <= 0) return true;
+  const std::string table = options_.table_for(first.topic);
+  if (has_view_key(first, options_)) {
+    context_->log(severity::info, "The database has no position for the view " + first.original_topic +
+                                      ": writing all its rows to " + table);
+    MOLDAU_TRY(start_over(first, of, 0));
+    return false;
+  }
+  const target_check check{*database_, *offsets_, options_};
+  MOLDAU_TRY_ASSIGN(const bool is_empty, check.is_lost(table, true));
+  if (!is_empty) return true;
+  MOLDAU_TRY_ASSIGN(const bool is_at_start,
+                    topics.is_at_start(first.original_topic, first.original_partition, group_offset));
+  if (is_at_start) return true;
+  task_note(*context_).warn("creation of " + table,
+                            "The table " + table + " begins at " + place_of(first) +
+                                ", so it lacks the earlier records. To write them, stop the connector and reset its "
+                                "offsets with 'moldau connect offsets'");
+  return true;
+}
+
 result<void> sql_sink_task::start_over(const record& first, owned_partition& of, std::int64_t offset) {
   if (offsets_) MOLDAU_TRY(offsets_->set(*database_, partition_of(first), offset));
   of = {.next = offset, .known_next = offset};

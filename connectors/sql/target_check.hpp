@@ -26,9 +26,10 @@ struct target_check {
   /// Marks the positions of `table`, which may call it `earlier_name`, if it is missing or, on request, empty.
   [[nodiscard]] result<void> mark_if_lost(const std::string& table, const std::string& earlier_name,
                                           bool is_empty_lost) const;
+  /// Whether `table` is missing or, on request, empty.
+  [[nodiscard]] result<bool> is_lost(const std::string& table, bool is_empty_lost) const;
 
  private:
-  [[nodiscard]] result<bool> is_lost(const std::string& table, bool is_empty_lost) const;
   [[nodiscard]] bool is_same_table(const std::string& one, const std::string& other) const;
 };
 

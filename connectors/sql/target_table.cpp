@@ -421,11 +421,15 @@ result<void> target_table::drop_not_null(database& to, const record_layout& layo
   return has_changed ? look(to) : result<void>();
 }
 
-result<void> target_table::widen_columns(database& to, const record_layout& layout) {
+result<void> target_table::widen_columns(database& to, const record_layout& layout, const sink_options& options) {
+  const bool follows_schemas = options.keeps_types && options.evolves;
+  const bool follows_views = (options.evolves || options.evolves_without_schema) && !options.may_round;
   for (const layout_field& field : layout.fields()) {
-    const column* const into = field.type ? find(field.name) : nullptr;
+    const bool follows_field = follows_views && field.is_view_column;
+    const column* const into = field.type && (follows_schemas || follows_field) ? find(field.name) : nullptr;
     if (into == nullptr || into->dimensions > 0 || into->bits > 0) continue;
-    const std::string type = wider_column_type(to, *into, field);
+    std::string type = follows_schemas ? wider_column_type(to, *into, field) : "";
+    if (type.empty() && follows_field) type = fraction_column_type(to, *into, field);
     if (type.empty() || !widened_columns_.insert(into->name + " " + type).second) continue;
     const result<bool> is_changed = to.widen_column(name_, *into, type);
     if (!is_changed && is_changed.error().retriable()) return std::unexpected(is_changed.error());
@@ -551,8 +555,8 @@ result<row_statement> target_table::statement_for(database& to, const record_lay
     if ((one.type || one.is_key) && find(one.name) == nullptr) missing.push_back(&one);
   }
   if (!missing.empty()) {
-    if (!options.evolves &&
-        !(options.evolves_without_schema && std::ranges::all_of(missing, &layout_field::is_inferred))) {
+    const auto may_appear_late = [](const layout_field* one) { return one->is_inferred || one->is_view_column; };
+    if (!options.evolves && !(options.evolves_without_schema && std::ranges::all_of(missing, may_appear_late))) {
       const std::string name = missing.front()->name;
       const bool is_event_for_rows = has_change_event_fields(layout) && find("after") == nullptr;
       if (!show_change_) columns_.reset();  // Somebody may add it by hand.
@@ -571,7 +575,7 @@ result<row_statement> target_table::statement_for(database& to, const record_lay
     MOLDAU_TRY(extend(to, missing, options));
   }
   if (options.drops_not_null && !show_change_ && !layout.is_delete()) MOLDAU_TRY(drop_not_null(to, layout, options));
-  if (options.keeps_types && options.evolves && !show_change_) MOLDAU_TRY(widen_columns(to, layout));
+  if (!show_change_) MOLDAU_TRY(widen_columns(to, layout, options));
   if (options.keeps_types && !show_change_) MOLDAU_TRY(revise_inferred_columns(to, layout));
 
   std::vector<std::string> keys;

@@ -60,7 +60,7 @@ class target_table {
   result<void> extend(database& to, const std::vector<const layout_field*>& missing, const sink_options& options);
   result<void> drop_not_null(database& to, const record_layout& layout, const sink_options& options);
   /// Gives columns the digits or the range that their fields have gained.
-  result<void> widen_columns(database& to, const record_layout& layout);
+  result<void> widen_columns(database& to, const record_layout& layout, const sink_options& options);
   result<void> mark_if_inferred(database& to, const layout_field& field, const sink_options& options);
   /// Makes a column whose type was inferred from text one of text, if the record's value has another form.
   result<void> revise_inferred_columns(database& to, const record_layout& layout);

@@ -431,6 +431,23 @@ TEST_P(SqlSinkCases, WarnsOfATableThatItCreatesAgain) {
   EXPECT_EQ(lines_with("lacks the earlier records"), 1);
 }
 
+TEST_P(SqlSinkCases, WarnsOfAMissingOrEmptyTableInADatabaseWithoutItsPosition) {
+  const std::vector<record> topic = topic_from(10, 2);
+  const auto count_warnings = [&] {
+    worker_.lines.clear();
+    consume({topic.back()});
+    run("DROP TABLE moldau_connect_offsets");
+    return lines_with("lacks the earlier records");
+  };
+  EXPECT_EQ(count_warnings(), 0) << "the group has no offset, so the consumer's settings chose the start";
+  worker_.store(topic_lookup::query("group_offset", "t", 0), 1);
+  EXPECT_EQ(count_warnings(), 0) << "Java's connector leaves rows, but no position";
+  run("DELETE FROM t");
+  EXPECT_EQ(count_warnings(), 1);
+  run("DROP TABLE t");
+  EXPECT_EQ(count_warnings(), 1);
+}
+
 TEST_P(SqlSinkCases, ADroppedOrEmptiedTableIsFilledAgainIfTheGroupStartsOver) {
   consume(topic_from(10, 3));
   for (const bool is_released : {false, true}) {
