@@ -165,7 +165,8 @@ bool is_under_replicated(const client::described_partition& partition, const cli
 
 std::string describe_fenced_broker(broker_id broker) {
   return fmt::format(
-      "broker {0} is fenced. Start it; if it is gone for good: moldau cluster drain {0}, then moldau "
+      "broker {0} is fenced. Start it; if it has lost its disk, start it with the same properties and an empty "
+      "directory. To remove it from a cluster that has enough other brokers: moldau cluster drain {0}, then moldau "
       "cluster unregister {0}",
       broker.value());
 }
