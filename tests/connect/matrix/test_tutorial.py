@@ -80,3 +80,22 @@ class Pipeline(WithFolder):
 
     def test_the_readme_loads_asks_processes_and_stores(self):
         check_readme_example(Path(os.environ["MOLDAU_BIN"]))
+
+    def test_the_readmes_sink_follows_fractions_and_deleted_rows_into_postgres(self):
+        self.start_database()
+        addresses = self.start_worker(self.enterContext(Node("moldau", self.folder / "broker", {})))
+        commands = "".join(re.findall(r"^```sh\n(.*?)^```$", (ROOT / "README.md").read_text(), re.DOTALL | re.MULTILINE))
+        url = f"jdbc:postgresql://127.0.0.1:{self.database.port}/shop?user=reader&password=secret"
+
+        def check_totals(script, expected):
+            def read():
+                lines = self.database.try_run("SELECT shop, total FROM revenue", "shop").stdout.splitlines()
+                return {shop: float(total) for shop, total in map(str.split, lines)}
+
+            run_shell(script, self.folder, addresses)
+            self.assertEqual(poll(read, lambda rows: rows == expected, TIMEOUT_SECONDS), expected, self.worker.log_tail())
+
+        check_totals(commands.replace("jdbc:sqlite:shop.db", url), {"Prague": 42, "Brno": 12})
+        check_totals("""echo '{"shop": "Brno", "amount": 0.55}' | moldau produce sales""", {"Prague": 42, "Brno": 12.55})
+        check_totals('moldau sql "CREATE OR REPLACE MATERIALIZED VIEW revenue AS SELECT shop, sum(amount) AS total, '
+                     'count(*) AS n FROM sales GROUP BY ALL HAVING total > 20"', {"Prague": 42})
