@@ -158,7 +158,7 @@ result<void> session::write_parquet(const statement& query, const std::string& p
   return done;
 }
 
-result<std::uint64_t> session::write_topic(const statement& query, write_options options, const std::stop_token& stop) {
+result<write_summary> session::write_topic(const statement& query, write_options options, const std::stop_token& stop) {
   topics_->begin_statement({.stop = stop, .needs_all_fields = query.may_have_star});
   const std::string topic = options.topic;
   topic_writer writer(std::move(options), *topics_, warn_);
@@ -167,7 +167,7 @@ result<std::uint64_t> session::write_topic(const statement& query, write_options
   if (!done) static_cast<void>(writer.finish());
   writer.report_new_topic();
   writer.warn_of_tombstones();
-  if (done) return writer.acknowledged_records();
+  if (done) return write_summary{.records = writer.acknowledged_records(), .oldest_ms = writer.oldest_ms()};
   if (const std::uint64_t count = writer.acknowledged_records()) {
     warn_(fmt::format("'{}' has got {} of the result's records, and keeps them", topic, count));
   }

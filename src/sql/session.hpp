@@ -34,8 +34,8 @@ class session {
   [[nodiscard]] result<void> run(const statement& one, result_sink& sink, const std::stop_token& stop);
   [[nodiscard]] result<void> write_parquet(const statement& query, const std::string& path,
                                            const std::stop_token& stop);
-  /// Returns the number of records. After an error the earlier records stay written, and a warning counts them.
-  [[nodiscard]] result<std::uint64_t> write_topic(const statement& query, write_options options,
+  /// After an error the earlier records stay written, and a warning counts them.
+  [[nodiscard]] result<write_summary> write_topic(const statement& query, write_options options,
                                                   const std::stop_token& stop);
 
   /// For completion: tables, keywords and functions, and the columns of the topics that statements have used.

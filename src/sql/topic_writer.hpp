@@ -27,6 +27,12 @@ struct write_options {
   bool has_partitioner = false;
 };
 
+struct write_summary {
+  std::uint64_t records = 0;
+  /// Of the timestamps that the result gave.
+  std::optional<std::int64_t> oldest_ms = {};
+};
+
 /// Writes each row of a result as a record. `choose_into_columns` finds the record's parts.
 class topic_writer final : public result_sink {
  public:
@@ -42,6 +48,7 @@ class topic_writer final : public result_sink {
   result<void> finish() override;
 
   [[nodiscard]] std::uint64_t acknowledged_records();
+  [[nodiscard]] std::optional<std::int64_t> oldest_ms() const { return oldest_ms_; }
   /// Says so if the records have created their topic.
   void report_new_topic();
   /// Warns of records that may not delete the keys that they were meant to.
@@ -70,6 +77,7 @@ class topic_writer final : public result_sink {
   /// The records with a key and only null fields, if the result doesn't tell them from tombstones.
   std::uint64_t possible_tombstones_ = 0;
   std::uint64_t hashed_tombstones_ = 0;
+  std::optional<std::int64_t> oldest_ms_;
 
   std::mutex mutex_;
   std::uint64_t acknowledged_ = 0;

@@ -25,6 +25,14 @@ class Into(SqlTest):
         self.assertRegex(self.sql("--into", "invoces", "SELECT 1 AS n")[1], "created the topic 'invoces'.*'invoices'")
         self.assertNotIn("created", self.sql("--into", "invoces", "SELECT 1 AS n")[1])
 
+    def test_records_beyond_the_retention_get_a_warning_whose_advice_works(self):
+        self.tool("topic", "create", "history", "-c", "retention.ms=86400000")
+        self.assertNotIn("retention", self.sql("--into", "history", "SELECT now() AS _timestamp, 1 AS n")[1])
+        query = "SELECT unnest([now(), now() - INTERVAL 30 DAY, now()]) AS _timestamp, 1 AS n"
+        (advice,) = re.findall("older than the retention.*run 'moldau (.*)'", self.sql("--into", "history", query)[1])
+        self.tool(*advice.split())
+        self.assertNotIn("retention", self.sql("--into", "history", query)[1])
+
     def test_loads_files(self):
         (self.folder / "items.csv").write_bytes(
             '\ufeffid;name;day\r\n1;"Tee; grün";2026-01-31\r\n2;;2026-02-01\r\n'.encode()

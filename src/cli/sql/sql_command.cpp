@@ -11,6 +11,7 @@
 #include "cli/io/io.hpp"
 #include "cli/io/io_line_editor.hpp"
 #include "cli/io/io_private_folder.hpp"
+#include "cli/records/retention_warning.hpp"
 #include "cli/services/schema.hpp"
 #include "cli/sql/sql_printer.hpp"
 #include "cli/sql/sql_shell.hpp"
@@ -157,8 +158,9 @@ class sql_runner {
     }
     if (!takes_one_result || !is_last) return session_->run(statement, printer_, stop);
     if (!arguments_.into) return session_->write_parquet(statement, "/dev/stdout", stop);
-    MOLDAU_TRY_ASSIGN(const std::uint64_t count, session_->write_topic(statement, into_, stop));
-    io::note(fmt::format("wrote {} to '{}'", counted(count, "record", "records"), *arguments_.into));
+    MOLDAU_TRY_ASSIGN(const sql::write_summary written, session_->write_topic(statement, into_, stop));
+    io::note(fmt::format("wrote {} to '{}'", counted(written.records, "record", "records"), *arguments_.into));
+    if (written.oldest_ms) warn_if_expired(in_, *arguments_.into, *written.oldest_ms);
     return {};
   }
 
