@@ -64,9 +64,12 @@ class own_loop final : public executor {
 std::size_t allocated_bytes() {
 #if __has_feature(address_sanitizer) || __has_feature(thread_sanitizer)
   return __sanitizer_get_current_allocated_bytes();
-#else
+#elif __GLIBC_PREREQ(2, 33)
   const auto all = mallinfo2();
   return all.uordblks + all.hblkhd;
+#else
+  const auto all = mallinfo();
+  return static_cast<std::size_t>(all.uordblks) + static_cast<std::size_t>(all.hblkhd);
 #endif
 }
 

@@ -37,7 +37,7 @@ def run(*words: str | Path, stdin: str = "") -> str:
 
 
 def demangle(symbols: list[str]) -> list[str]:
-    return run("c++filt", stdin="\n".join(symbols)).splitlines()
+    return run("llvm-cxxfilt-19", stdin="\n".join(symbols)).splitlines()
 
 
 def library_of(name: str) -> str:
@@ -107,7 +107,7 @@ class Declarations:
 
 def dynamic_symbols(library: Path, which: str) -> dict[str, str]:
     """Each demangled name with its version. The variants of a constructor or destructor have one name."""
-    lines = run("nm", "--dynamic", "--format=just-symbols", which, library).splitlines()
+    lines = run("llvm-nm-19", "--dynamic", "--format=just-symbols", which, library).splitlines()
     symbols = [line.partition("@") for line in lines if line.partition("@")[0] != SYMBOL_VERSION]
     names = demangle([symbol for symbol, _, _ in symbols])
     return {name: version.lstrip("@") for name, (_, _, version) in zip(names, symbols, strict=True)}
