@@ -91,6 +91,14 @@ result<void> create_publication(postgres_session& session, const capture_setup& 
     statement += " FOR TABLE " + names;
   }
   if (with.flag("publish.via.partition.root")) statement += " WITH (publish_via_partition_root = true)";
+  MOLDAU_TRY_ASSIGN(
+      const text_rows grant,
+      session.query("SELECT format('GRANT CREATE ON DATABASE %I TO %I', current_database(), current_user) "
+                    "WHERE NOT has_database_privilege(current_database(), 'CREATE')"));
+  if (!grant.empty()) {
+    return fatal("The user may not create the publication " + publication_name(setup) +
+                 ". Create it as another user, or run: " + grant[0][0].value_or(""));
+  }
   if (!may_create) return {};
   const auto created = session.query(statement);
   // Another connector may be creating the same publication.

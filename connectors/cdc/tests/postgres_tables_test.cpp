@@ -27,6 +27,18 @@ TEST_F(PostgresCapture, ASnapshotThatCannotSeeAllRowsFailsAndLeavesNoSlot) {
   EXPECT_EQ(run("SELECT count(*) FROM pg_replication_slots WHERE database = current_database()"), "0");
 }
 
+TEST_F(PostgresCapture, AUserWhoMayNotCreateThePublicationLearnsOfTheGrant) {
+  run("CREATE ROLE " + name_ + " LOGIN REPLICATION; ALTER TABLE marker OWNER TO " + name_);
+  const connect::properties as_owner = {{"database.user", name_}, {"publication.autocreate.mode", "filtered"}};
+  start(as_owner);
+  const std::string refusal = failure();
+  ASSERT_THAT(refusal, HasSubstr("GRANT CREATE ON DATABASE"));
+  run(refusal.substr(refusal.find("GRANT")));
+  start(as_owner);
+  snapshot();
+  EXPECT_EQ(run("SELECT count(*) FROM pg_publication"), "1");
+}
+
 TEST_F(PostgresCapture, InheritingTablesAreCapturedWithTheirParentsColumnSettings) {
   for (const std::string mode : {"all_tables", "filtered"}) {
     SCOPED_TRACE(mode);
