@@ -64,6 +64,12 @@ class topic_lookup : private connect::worker_context {
     return !first["offset"].is_null() && first["offset"].integer() >= offset;
   }
 
+  /// Whether a materialized view wrote the topic's first record. This fetches. Errors are retriable.
+  [[nodiscard]] result<bool> is_view(std::string_view topic) const {
+    MOLDAU_TRY_ASSIGN(const connect::value first, ask_record(topic, 0, 0));
+    return first["is_from_view"] == connect::value(true);
+  }
+
   /// The argument of `abi::host::stored_offset`, and so of `test_worker::store`.
   [[nodiscard]] static connect::value query(std::string_view name, std::string_view topic, std::int32_t partition) {
     return connect::value::map({{"query", name}, {"topic", topic}, {"partition", partition}});

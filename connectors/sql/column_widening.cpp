@@ -76,7 +76,8 @@ std::string fraction_column_type(const database& to, const column& into, const l
   const bool is_integer = integer_digits(into.type) > 0;
   if (!is_integer && (into.type != column_type::numeric || into.precision == 0)) return {};
   const std::int32_t scale = is_integer ? 0 : into.scale;
-  if (from.type.type() == schema_type::float64) return scale == 0 ? to.any_number_type() : "";
+  // MySQL's type for any number has 30 digits after the point.
+  if (from.type.type() == schema_type::float64) return scale < 30 ? to.any_number_type() : "";
   if (from.type.name() != decimal_name || from.type.scale() <= scale) return {};
   // MySQL's widest decimal has no room for one more digit.
   const std::string exact = wider_number_type(to, into, from);

@@ -67,6 +67,10 @@ bool is_from_view(const record& one) {
   return std::ranges::count(one.headers, "moldau.view", &header::name) > 0;
 }
 
+bool has_view_key(const record& one, const sink_options& options) {
+  return options.upserts_by_record_key() && is_structure(one.key) && is_from_view(one);
+}
+
 bool would_repeat_row(const record& one, const sink_options& options) {
   return options.appends() && std::ranges::count(one.headers, data::resent_header, &header::name) > 0;
 }
@@ -76,11 +80,6 @@ bool is_outside_day(const value& us) {
 }
 
 }  // namespace
-
-bool has_view_key(const record& one, const sink_options& options) {
-  return options.keys == key_mode::record_key && options.mode == insert_mode::upsert && options.key_fields.empty() &&
-         is_structure(one.key) && is_from_view(one);
-}
 
 bool upserts_null_key(const record& one, const sink_options& options) {
   return has_view_key(one, options) && !one.value.is_null() && std::ranges::any_of(one.key.items(), &value::is_null);

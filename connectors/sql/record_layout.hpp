@@ -42,9 +42,6 @@ struct layout_field {
   bool is_long_time = false;
 };
 
-/// Whether the record upserts or deletes a materialized view's row by the view's own key.
-[[nodiscard]] bool has_view_key(const connect::record& one, const sink_options& options);
-
 /// Whether the record upserts a view's row whose key has a null. No index finds that row, so it must be deleted first.
 [[nodiscard]] bool upserts_null_key(const connect::record& one, const sink_options& options);
 

@@ -107,10 +107,9 @@ result<bool> sql_sink_task::collect_rows(std::span<const record> records, conver
         MOLDAU_TRY_ASSIGN(const bool is_same_topic, verify_topic(one, *of));
         if (!is_same_topic) rewound.insert(which);
       }
-      if (offsets_ && of->known_next < 0 && !of->is_database_verified) {
-        MOLDAU_TRY_ASSIGN(const bool goes_on, verify_new_database(one, *of));
+      if (one.original_offset > 0) {
+        MOLDAU_TRY_ASSIGN(const bool goes_on, verify_new_database(which, options_.table_for(one.topic), *of));
         if (!goes_on) rewound.insert(which);
-        of->is_database_verified = true;
       }
       is_rewound = rewound.contains(which);
       end = nullptr;

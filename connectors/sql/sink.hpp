@@ -68,7 +68,7 @@ class sql_sink_task final : public connect::sink_task {
     std::optional<std::int64_t> unaligned_offset;
     /// Set while the last written record is being read again: where to start if it turns out to be another one.
     std::optional<std::int64_t> restart_offset;
-    /// Set once `verify_new_database` has run.
+    /// Set once `verify_new_database` has succeeded.
     bool is_database_verified = false;
   };
   /// How the records of a topic with one schema are written.
@@ -113,8 +113,8 @@ class sql_sink_task final : public connect::sink_task {
   result<void> check_restart(const connect::record& first, const owned_partition& of) const;
   result<bool> verify_topic(const connect::record& first, owned_partition& of);
   result<bool> verify_target(const connect::record& first, owned_partition& of);
-  result<bool> verify_new_database(const connect::record& first, owned_partition& of);
-  result<void> start_over(const connect::record& first, owned_partition& of, std::int64_t offset);
+  result<bool> verify_new_database(const partition_name& which, const std::string& table, owned_partition& of);
+  result<void> start_over(const partition_name& which, owned_partition& of, std::int64_t offset);
   result<bool> collect_rows(std::span<const connect::record> records, conversion when,
                             std::set<partition_name>& rewound, std::vector<pending_row>& rows, positions& ends);
   /// The plan of the previous record.

@@ -57,6 +57,9 @@ struct sink_options {
   data::value_placeholder placeholder;
 
   [[nodiscard]] static sink_options from(const connect::settings& with);
+  [[nodiscard]] bool upserts_by_record_key() const {
+    return keys == key_mode::record_key && mode == insert_mode::upsert && key_fields.empty();
+  }
   /// Whether each record adds a row.
   [[nodiscard]] bool appends() const { return mode == insert_mode::insert || keys == key_mode::kafka; }
   /// The table that the settings ask for, before `table.name.normalize`.

@@ -126,7 +126,12 @@ result<void> sql_sink_task::open(std::span<const topic_offset> partitions) {
     owned_partition& made = partitions_[{one.topic, one.partition}] = {};
     made.unaligned_offset = one.offset;
     // If the database is away, `put` aligns the partition.
-    if (database_ && load({one.topic, one.partition}, made)) align({one.topic, one.partition}, made);
+    if (!database_ || !load({one.topic, one.partition}, made)) continue;
+    align({one.topic, one.partition}, made);
+    // An idle topic never reaches `put`, which repeats the check after an error. One partition speaks for its topic.
+    if (one.partition != 0) continue;
+    const std::string table = settings_.list("transforms").empty() ? options_.table_for(one.topic) : "";
+    static_cast<void>(verify_new_database({one.topic, one.partition}, table, made));
   }
   return {};
 }
@@ -191,7 +196,7 @@ result<bool> sql_sink_task::verify_topic(const record& first, owned_partition& o
         place_of(first) +
             " isn't the record that was written from there, so the topic was replaced: continuing from offset " +
             std::to_string(restart_offset));
-    MOLDAU_TRY(start_over(first, of, restart_offset));
+    MOLDAU_TRY(start_over(partition_of(first), of, restart_offset));
     return false;
   }
   MOLDAU_TRY_ASSIGN(const bool is_same_target, verify_target(first, of));
@@ -230,41 +235,46 @@ result<bool> sql_sink_task::verify_target(const record& first, owned_partition& 
   }
   context_->log(severity::warning, "The table " + options_.table_for(first.topic) + " lacks " + records +
                                        ": continuing from the group's offset " + std::to_string(group_offset));
-  MOLDAU_TRY(start_over(first, of, group_offset));
+  MOLDAU_TRY(start_over(partition_of(first), of, group_offset));
   return false;
 }
 
-/// For a partition of which the database has no position, although an earlier database may have got its records.
-/// False: the consumer starts over. That is safe only for a view, because other records may be in other tables.
-result<bool> sql_sink_task::verify_new_database(const record& first, owned_partition& of) {
-  if (first.original_offset == 0) return true;
+/// The group may have read records that went to an earlier database. False: the consumer starts over. That is safe only
+/// for a view, because other topics' records may be in other tables. `table` is empty if only a record can tell.
+result<bool> sql_sink_task::verify_new_database(const partition_name& which, const std::string& table,
+                                                owned_partition& of) {
+  if (!offsets_ || of.known_next >= 0 || of.is_database_verified) return true;
+  const auto& [topic, partition] = which;
   const topic_lookup topics(*context_);
-  const std::int64_t group_offset = topics.group_offset(first.original_topic, first.original_partition).value_or(0);
-  if (group_offset <= 0) return true;
-  const std::string table = options_.table_for(first.topic);
-  if (has_view_key(first, options_)) {
-    context_->log(severity::info, "The database has no position for the view " + first.original_topic +
-                                      ": writing all its rows to " + table);
-    MOLDAU_TRY(start_over(first, of, 0));
-    return false;
+  const std::int64_t group_offset = topics.group_offset(topic, partition).value_or(0);
+  if (group_offset > 0 && partition == 0 && options_.upserts_by_record_key()) {
+    MOLDAU_TRY_ASSIGN(const bool is_view, topics.is_view(topic));
+    if (is_view) {
+      context_->log(severity::info, "The database has no position for the view " + topic + ": writing all its rows");
+      MOLDAU_TRY(start_over(which, of, 0));
+      return false;
+    }
   }
-  const target_check check{*database_, *offsets_, options_};
-  MOLDAU_TRY_ASSIGN(const bool is_empty, check.is_lost(table, true));
-  if (!is_empty) return true;
-  MOLDAU_TRY_ASSIGN(const bool is_at_start,
-                    topics.is_at_start(first.original_topic, first.original_partition, group_offset));
-  if (is_at_start) return true;
-  task_note(*context_).warn("creation of " + table,
-                            "The table " + table + " begins at " + place_of(first) +
-                                ", so it lacks the earlier records. To write them, stop the connector and reset its "
-                                "offsets with 'moldau connect offsets'");
+  if (group_offset > 0 && !table.empty()) {
+    const target_check check{*database_, *offsets_, options_};
+    MOLDAU_TRY_ASSIGN(const bool is_empty, check.is_lost(table, true));
+    MOLDAU_TRY_ASSIGN(const bool is_complete, is_empty ? topics.is_at_start(topic, partition, group_offset) : true);
+    if (!is_complete) {
+      task_note(*context_).warn("creation of " + table,
+                                "The table " + table + " lacks the earlier records of " + topic + "-" +
+                                    std::to_string(partition) + ", before offset " + std::to_string(group_offset) +
+                                    ". To write them, stop the connector and reset its offsets with 'moldau connect "
+                                    "offsets'");
+    }
+  }
+  of.is_database_verified = !table.empty();
   return true;
 }
 
-result<void> sql_sink_task::start_over(const record& first, owned_partition& of, std::int64_t offset) {
-  if (offsets_) MOLDAU_TRY(offsets_->set(*database_, partition_of(first), offset));
+result<void> sql_sink_task::start_over(const partition_name& which, owned_partition& of, std::int64_t offset) {
+  if (offsets_) MOLDAU_TRY(offsets_->set(*database_, which, offset));
   of = {.next = offset, .known_next = offset};
-  context_->seek({.topic = first.original_topic, .partition = first.original_partition, .offset = offset});
+  context_->seek({.topic = which.first, .partition = which.second, .offset = offset});
   return {};
 }
 

@@ -85,7 +85,10 @@ result<value> column_parameter(const database& to, value given, const layout_fie
     if (!bytes) return refuse_value(into, "a text that isn't base64, which is the form of bytes in JSON");
     given = value::bytes(as_bytes(*bytes));
   }
-  if (options.keeps_types && into.type == column_type::text && (is_nested(given) || is_duration(field.type))) {
+  // A view's column of text may become one of times.
+  const bool has_readable_text = (options.keeps_types && (is_nested(given) || is_duration(field.type))) ||
+                                 (field.is_view_column && field.type.name().starts_with("io.debezium.time."));
+  if (into.type == column_type::text && has_readable_text) {
     given = data::to_readable(given.type() ? given.type() : field.type, given);
   } else if (is_debezium_type(field.type)) {
     MOLDAU_TRY_ASSIGN(given, from_debezium_type(given, field.type, into, options.may_round));
@@ -472,13 +475,13 @@ result<void> target_table::revise_inferred_columns(database& to, const record_la
 
 result<bool> target_table::has_key_of(database& to, const std::vector<std::string>& keys, const sink_options& options) {
   if (keys.empty() || options.keys == key_mode::kafka) return false;
-  const auto found = conflict_key(to, keys, {});
+  const auto found = conflict_key(to, keys, {}, false);
   if (!found && found.error().retriable()) return std::unexpected(found.error());
   return found && !found->empty() && contains_all(keys, *found);
 }
 
 result<std::vector<std::string>> target_table::conflict_key(database& to, const std::vector<std::string>& keys,
-                                                            const std::vector<std::string>& others) {
+                                                            const std::vector<std::string>& others, bool is_view_key) {
   if (!unique_keys_) {
     MOLDAU_TRY_ASSIGN(auto found, to.unique_keys(name_));
     MOLDAU_TRY_ASSIGN(const auto views, to.tables({"VIEW"}, name_.schema));
@@ -491,6 +494,12 @@ result<std::vector<std::string>> target_table::conflict_key(database& to, const 
   if (is_view_) return std::vector<std::string>();
   for (const std::vector<std::string>& one : *unique_keys_) {
     if (contains_all(one, keys) && contains_all(keys, one)) return one;
+  }
+  if (is_view_key) {
+    return fatal("The table " + name_.full() + " has no primary key or unique index on the view's key (" +
+                 joined(keys) +
+                 "). Give it one. With auto.create=true you can also drop the table, and then reset the connector's "
+                 "offsets with 'moldau connect offsets'");
   }
   if (to.upserts_by_any_key()) {
     std::vector<std::string> written = keys;
@@ -677,7 +686,8 @@ result<row_statement> target_table::statement_for(database& to, const record_lay
   all.insert(all.end(), others.begin(), others.end());
   if (mode == insert_mode::upsert) {
     upsert_keys table_keys;
-    MOLDAU_TRY_ASSIGN(table_keys.conflict, conflict_key(to, keys, others));
+    const bool is_view_key = std::ranges::any_of(layout.fields(), &layout_field::is_nullable_key);
+    MOLDAU_TRY_ASSIGN(table_keys.conflict, conflict_key(to, keys, others, is_view_key));
     table_keys.has_other_key =
         std::ranges::any_of(unique_keys_.value(), [&](const auto& one) { return !contains_all(one, keys); });
     for (const inexact_column& one : inexact) table_keys.inexact.push_back(one.name);

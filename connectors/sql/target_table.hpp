@@ -68,7 +68,7 @@ class target_table {
   result<bool> has_key_of(database& to, const std::vector<std::string>& keys, const sink_options& options);
   /// The unique key that an upsert goes by; empty for a view.
   result<std::vector<std::string>> conflict_key(database& to, const std::vector<std::string>& keys,
-                                                const std::vector<std::string>& others);
+                                                const std::vector<std::string>& others, bool is_view_key);
   /// Those of `keys` that the table compares inexactly.
   result<std::vector<inexact_column>> inexact_keys(database& to, const std::vector<std::string>& keys);
   /// The columns outside `written` that `clear.missing.fields` sets to null. One with a default may be the table's own.

@@ -32,7 +32,8 @@ class SqlSinkOfView : public SqlPipeline {
 
 TEST_P(SqlSinkOfView, ANumberColumnTakesFractionsOnceTheViewHasThem) {
   const std::pair<schema, value> earlier[] = {{schema::int64(), std::int64_t{7}},
-                                              {decimal_with_scale(0), parse_decimal("7").value()}};
+                                              {decimal_with_scale(0), parse_decimal("7").value()},
+                                              {decimal_with_scale(1), parse_decimal("7.0").value()}};
   const std::pair<schema, value> later[] = {{schema::float64(), 1.25},
                                             {decimal_with_scale(2), parse_decimal("1.25").value()}};
   int count = 0;
@@ -58,13 +59,19 @@ TEST_P(SqlSinkOfView, TheTableGetsTheViewsNewColumn) {
   EXPECT_EQ(rows("SELECT id FROM v WHERE b = 8"), "2");
 }
 
-TEST_P(SqlSinkOfView, AColumnThatHasFractionsKeepsItsType) {
-  run("CREATE TABLE v (id INT PRIMARY KEY, total DECIMAL(10,2))");
+TEST_P(SqlSinkOfView, ATextColumnGetsALaterTimestampInIso8601) {
   start_upserts();
-  write_row("v", 1, "total", decimal_with_scale(0), parse_decimal("7").value());
-  write_row("v", 2, "total", schema::float64(), 1.25);
+  write_row("v", 1, "seen", schema::string(), "2026-01-31T05:00:00");
+  write_row("v", 2, "seen", schema::int64().named("io.debezium.time.MicroTimestamp"), std::int64_t{86'400'000'001});
   EXPECT_EQ(refusals(), "");
-  EXPECT_EQ(admin().columns(admin().table_from("v")).value().back().precision, 10);
+  EXPECT_EQ(rows("SELECT seen FROM v ORDER BY id"), "2026-01-31T05:00:00;1970-01-02T00:00:00.000001");
+}
+
+TEST_P(SqlSinkOfView, ATableWithTheKeyOfAnEarlierViewIsRefused) {
+  run("CREATE TABLE v (id INT, paid INT, a INT, UNIQUE (id, paid))");
+  start_upserts();
+  EXPECT_THROW(write_row("v", 1, "a", schema::int32(), 7), std::runtime_error);
+  EXPECT_EQ(rows("SELECT id FROM v"), "");
 }
 
 TEST_P(SqlSinkOfView, AutoEvolveFalseKeepsTheTableAndTheErrorNamesTheColumnsDigits) {
@@ -76,14 +83,14 @@ TEST_P(SqlSinkOfView, AutoEvolveFalseKeepsTheTableAndTheErrorNamesTheColumnsDigi
   EXPECT_EQ(refusals().contains("(10,0)) can't hold"), !is("sqlite")) << refusals();
 }
 
-TEST_P(SqlSinkOfView, ANewDatabaseGetsAllRowsAlthoughTheGroupHasReadThem) {
-  worker_.store(topic_lookup::query("group_offset", "v", 0), 1);
+TEST_P(SqlSinkOfView, ANewDatabaseGetsAllRowsOfAnIdleViewAlthoughTheGroupHasReadThem) {
+  worker_.store(topic_lookup::query("group_offset", "v", 0), 2);
+  worker_.store(topic_lookup::record_query("v", 0, 0), value::map({{"offset", 0}, {"is_from_view", true}}));
   start_upserts();
-  next_offsets_["v"] = 1;
-  write_row("v", 2, "a", schema::int32(), 8);
+  const topic_offset assigned{"v", 0, -1};
+  ASSERT_TRUE(sink_->open({&assigned, 1}));
   ASSERT_EQ(worker_.positions.size(), 1U);
-  next_offsets_["v"] = std::exchange(worker_.positions, {}).back().offset;
-  EXPECT_EQ(next_offsets_["v"], 0);
+  EXPECT_EQ(std::exchange(worker_.positions, {}).back().offset, 0);
   write_row("v", 1, "a", schema::int32(), 7);
   write_row("v", 2, "a", schema::int32(), 8);
   EXPECT_EQ(rows("SELECT id, a FROM v ORDER BY id"), "1|7;2|8");

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "moldau/client/consumer.hpp"
+#include "records/view_header.hpp"
 
 namespace moldau::connect {
 namespace {
@@ -49,6 +50,7 @@ result<value> look_up_record(const environment& env, task_status& status, client
       wait(reader.assign(std::map<topic_partition, offset>{{partition, offset(std::max<std::int64_t>(from, 0))}})));
   value found_offset;
   value found_timestamp;
+  bool is_from_view = false;
   const auto deadline = env.now() + lookup_timeout;
   for (std::int64_t position = from; position < ends.at(partition).value();) {
     if (env.wishes->is_stopping()) return fail(errc::cancelled, "the task is stopping");
@@ -59,6 +61,7 @@ result<value> look_up_record(const environment& env, task_status& status, client
       const auto& first = batch->records().front();
       found_offset = value(std::int64_t{first.offset.value()});
       if (first.timestamp_ms >= 0) found_timestamp = value(first.timestamp_ms);
+      is_from_view = records::find_view_header(first.headers).has_value();
       break;
     }
     MOLDAU_TRY_ASSIGN(const offset next, wait(reader.position(partition)));
@@ -68,6 +71,7 @@ result<value> look_up_record(const environment& env, task_status& status, client
   MOLDAU_TRY_ASSIGN(const bool is_compacted, may_be_compacted(status, admin, partition.topic));
   return value::map({{"offset", found_offset},
                      {"timestamp", found_timestamp},
+                     {"is_from_view", is_from_view},
                      {"may_be_removed", is_compacted || from < starts.at(partition).value()}});
 }
 

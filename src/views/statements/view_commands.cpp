@@ -445,9 +445,10 @@ class view_commands {
     if (deletes_topic) {
       MOLDAU_TRY_ASSIGN(const auto sinks, connectors_.list_sinks(name_));
       if (!sinks.empty()) {
-        remark =
-            fmt::format("; the target of the sink '{}' keeps its rows, so empty it before you create the view again",
-                        fmt::join(sinks, "' and '"));
+        remark = fmt::format(
+            "; the target of the sink '{}' keeps its rows, so empty it before you create the view again, "
+            "or drop its table if the view gets another key",
+            fmt::join(sinks, "' and '"));
       }
     } else if (started) {
       remark = "; its topic stays, with the last result";

@@ -1,5 +1,6 @@
 """Runs the files and commands of docs/guide/streams/pipeline.md, with other addresses, and the README's example."""
 
+import contextlib
 import os
 import re
 import sys
@@ -12,7 +13,7 @@ from testbed.cases import WithFolder
 from testbed.guide import fenced_blocks, run_shell
 from testbed.node import Node
 from testbed.ports import free_port
-from testbed.readme import check_readme_example
+from testbed.readme import TOTALS, check_readme_example, read_totals
 from testbed.servers.databases import Postgres
 from testbed.tool import run
 from testbed.waiting import TIMEOUT_SECONDS, poll, wait_until
@@ -81,10 +82,11 @@ class Pipeline(WithFolder):
     def test_the_readme_loads_asks_processes_and_stores(self):
         check_readme_example(Path(os.environ["MOLDAU_BIN"]))
 
-    def test_the_readmes_sink_follows_fractions_and_deleted_rows_into_postgres(self):
+    def test_the_readmes_sink_moves_to_postgres_and_follows_fractions_and_deleted_rows(self):
         self.start_database()
         addresses = self.start_worker(self.enterContext(Node("moldau", self.folder / "broker", {})))
         commands = "".join(re.findall(r"^```sh\n(.*?)^```$", (ROOT / "README.md").read_text(), re.DOTALL | re.MULTILINE))
+        (sink,) = re.findall(r"echo '{\"name\".*?moldau connect create -", commands, re.DOTALL)
         url = f"jdbc:postgresql://127.0.0.1:{self.database.port}/shop?user=reader&password=secret"
 
         def check_totals(script, expected):
@@ -95,7 +97,12 @@ class Pipeline(WithFolder):
             run_shell(script, self.folder, addresses)
             self.assertEqual(poll(read, lambda rows: rows == expected, TIMEOUT_SECONDS), expected, self.worker.log_tail())
 
-        check_totals(commands.replace("jdbc:sqlite:shop.db", url), {"Prague": 42, "Brno": 12})
+        run_shell(commands, self.folder, addresses)
+        with contextlib.chdir(self.folder):
+            wait_until("SQLite has the last total", lambda: read_totals() == TOTALS)
+        check_totals(sink.replace("jdbc:sqlite:shop.db", url), TOTALS)
         check_totals("""echo '{"shop": "Brno", "amount": 0.55}' | moldau produce sales""", {"Prague": 42, "Brno": 12.55})
+        check_totals("""echo '{"shop": "Linz", "amount": 0.30000000000000004}' | moldau produce sales""",
+                     {"Prague": 42, "Brno": 12.55, "Linz": 0.1 + 0.2})
         check_totals('moldau sql "CREATE OR REPLACE MATERIALIZED VIEW revenue AS SELECT shop, sum(amount) AS total, '
                      'count(*) AS n FROM sales GROUP BY ALL HAVING total > 20"', {"Prague": 42})
