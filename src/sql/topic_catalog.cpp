@@ -7,6 +7,7 @@
 
 #include "base/nearest.hpp"
 #include "base/topic_name.hpp"
+#include "sql/expired_rows.hpp"
 #include "sql/topic_table.hpp"
 #include "sql/view_table.hpp"
 
@@ -169,6 +170,7 @@ result<std::shared_ptr<const table>> topic_catalog::open(const table_request& re
     add_record_column(extended);
     shown = std::make_shared<topic_layout>(std::move(extended));
   }
+  if (request.view == table_view::latest) warn_of_expired_rows(*context_, *admin_, *layout, topic->ranges);
   topic_table::definition opened{.context = context_,
                                  .layout = shown,
                                  .ranges = topic->ranges,

@@ -190,6 +190,30 @@ class Command(SqlTest):
             [(5,), (3,), (7,), (3,), (3,), (None,), (None,), (3,)],
         )
 
+    def test_latest_warns_if_retention_has_removed_rows_of_a_captured_table(self):
+        self.tool("topic", "create", "aged", "-c", "retention.ms=604800000")
+        self.send("aged", [change("r", str(key), {"id": key}) for key in range(3)])
+        self.assertEqual(self.rows("SELECT count(*) FROM latest('aged')"), [(3,)])
+        for start in (2, 3):
+            self.tool("topic", "delete-records", "aged", f"0:{start}")
+            (advice,) = re.findall("may lack rows.*'moldau (topic alter .*?)'", self.sql("FROM latest('aged')")[1])
+            self.assertEqual(self.rows("SELECT count(*) FROM aged"), [(3 - start,)])
+        self.tool(*advice.split())
+        self.send("aged", [change("r", str(key), {"id": key}) for key in range(3)])
+        self.assertEqual(self.rows("SELECT count(*) FROM latest('aged')"), [(3,)])
+
+    def test_several_files_keep_the_columns_and_fractions_of_each(self):
+        for number, text in enumerate(("id,amount\n1,10\n", "id,coupon,amount\n2,X,5.55\n")):
+            (self.folder / f"month{number}.csv").write_text(text)
+            self.sql(f"COPY (FROM 'month{number}.csv') TO 'month{number}.parquet'")
+        for source in ("'month*.csv'", "read_csv('month*.csv')", "read_csv(['month0.csv', 'month1.csv'], delim = ',')",
+                       "read_csv('month*.csv', types = {'id': 'INT', 'amount': 'DECIMAL(9,2)'})", "'month*.parquet'",
+                       "read_parquet('month*.parquet')", "parquet_scan(['month0.parquet', 'month1.parquet'])"):
+            with self.subTest(source):
+                self.assertEqual(self.rows(f"SELECT id, (amount * 100)::INT, coupon FROM {source} ORDER BY id"),
+                                 [(1, 1000, None), (2, 555, "X")])
+        self.assertEqual(self.rows("SELECT max(filename) FROM 'month*.parquet'"), [("month1.parquet",)])
+
     def test_latest_follows_a_captured_table(self):
         self.send(
             "captured",

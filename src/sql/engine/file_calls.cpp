@@ -32,7 +32,9 @@ struct file_call {
 std::optional<file_call> read_file_call(std::span<const std::string_view> tokens) {
   file_call out{.function = fold_case(tokens[0])};
   if (out.function.ends_with("_auto")) out.function.resize(out.function.rfind('_'));
-  const bool is_reader = out.function == "read_csv" || out.function == "read_json" || out.function == "read_ndjson";
+  if (out.function == "parquet_scan") out.function = "read_parquet";
+  const bool is_reader = out.function == "read_csv" || out.function == "read_json" || out.function == "read_ndjson" ||
+                         out.function == "read_parquet";
   if (!is_reader || tokens.size() < 4 || tokens[1] != "(" || tokens[2] == ")" || tokens[2] == ",") return std::nullopt;
   int depth = 1;
   for (std::size_t i = 2; i < tokens.size(); ++i) {
@@ -63,6 +65,17 @@ file_call copy_pipes(duckdb_v2_connection_handle connection, pipe_copies& pipes,
   const std::string files = paths.size() == 1 ? paths[0] : fmt::format("[{}]", fmt::join(paths, ", "));
   found.arguments.replace(0, found.files.size(), files);
   found.files = files;
+  return found;
+}
+
+/// Otherwise DuckDB takes the first file's columns and types, and drops or rounds the other files' values.
+file_call unite_columns(duckdb_v2_connection_handle connection, file_call found) {
+  // DuckDB refuses these options together with `union_by_name`.
+  if (found.has_any({"union_by_name", "schema", "store_rejects", "rejects_table", "rejects_scan"})) return found;
+  std::size_t count = 0;
+  // A macro's parameter has no value yet.
+  if (catch_errors([&] { count = list_files(connection, found.files).size(); }) && count > 1)
+    found.arguments += ", union_by_name = true";
   return found;
 }
 
@@ -105,7 +118,9 @@ std::string rewrite_file_calls(duckdb_v2_connection_handle connection, pipe_copi
     if (!found || found->has_any({"columns", "auto_type_candidates"})) continue;
     out.append(copied, tokens[i].begin());
     if (found->function == "read_csv") {
-      out += rewrite_csv_call(connection, copy_pipes(connection, pipes, *found));
+      out += rewrite_csv_call(connection, unite_columns(connection, copy_pipes(connection, pipes, *found)));
+    } else if (found->function == "read_parquet") {
+      out += fmt::format("{}({})", tokens[i], unite_columns(connection, *found).arguments);
     } else {
       out += make_json_source(found->files, found->arguments.substr(found->files.size()));
     }

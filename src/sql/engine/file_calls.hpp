@@ -8,8 +8,9 @@
 
 namespace moldau::sql::duck {
 
-/// Rewrites a statement's calls of `read_csv` and `read_json`, so that they get the exact types of `FROM 'path'`.
-/// Types that the call names are kept. It reads CSV files through `connection`, which must be idle.
+/// Rewrites a statement's calls of `read_csv`, `read_json` and `read_parquet`, so that they get the columns and the
+/// exact types of `FROM 'path'`. Types that the call names are kept. It reads CSV files through `connection`, which
+/// must be idle.
 [[nodiscard]] std::string rewrite_file_calls(duckdb_v2_connection_handle connection, pipe_copies& pipes,
                                              std::string_view text);
 

@@ -155,6 +155,17 @@ void resolve_file(duckdb_v2_replacement_scan_info_handle info, const std::string
   call(duckdb_v2_replacement_scan_set_alias, info, str(name.substr(0, name.find('.', 1))));
 }
 
+/// Several files get the columns and types of all. Unlike a subquery, a function keeps the virtual column `filename`.
+void resolve_parquet_files(duckdb_v2_replacement_scan_info_handle info, duckdb_v2_context_handle context,
+                           const std::string& pattern) {
+  const auto factory = get(duckdb_v2_context_get_factory, context);
+  call(duckdb_v2_replacement_scan_set_function_name, info, owned_name(get(duckdb_v2_qname_parse, str("read_parquet"))));
+  call(duckdb_v2_replacement_scan_add_argument, info,
+       owned_value(get(duckdb_v2_value_create_varchar, factory, str(pattern))));
+  call(duckdb_v2_replacement_scan_add_named_argument, info, str("union_by_name"),
+       owned_value(get(duckdb_v2_value_create_bool, factory, true)));
+}
+
 void resolve_name(duckdb_v2_replacement_scan_info_handle info, duckdb_v2_context_handle context, error_slot failed) {
   run_callback(duckdb_v2_replacement_scan_get_user_data, info, failed, [&](catalog& tables) {
     const owned_name parts(get(duckdb_v2_replacement_scan_get_name, info));
@@ -164,7 +175,11 @@ void resolve_name(duckdb_v2_replacement_scan_info_handle info, duckdb_v2_context
     }
     const bool is_locked = load_state<table_context>(duckdb_v2_replacement_scan_get_user_data, info).is_locked;
     if (!is_locked && !tables.is_table_name(name)) {
-      resolve_file(info, name);
+      if (fold_case(name).ends_with(".parquet") && name.find_first_of("*?[") != std::string::npos) {
+        resolve_parquet_files(info, context, name);
+      } else {
+        resolve_file(info, name);
+      }
       return;
     }
     call(duckdb_v2_replacement_scan_set_function_name, info, owned_name(get(duckdb_v2_qname_parse, str("topic"))));
