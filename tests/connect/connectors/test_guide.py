@@ -19,6 +19,7 @@ BLOCKS = {
     "captured_json": ("cdc.md", "value.converter"), "plain_json": ("formats.md", "schemas.enable"),
     "windows": ("formats.md", "windowed"), "avro": ("registry-converters.md", "AvroConverter"),
     "entries": ("files.md", "multiline.start"), "parser": ("sql-transform.md", "parse,errors"),
+    "compacted": ("cdc.md", "topic.creation"),
     "rekey": ("transforms.md", "ValueToKey"), "dead_letters": ("runtime.md", "deadletterqueue"),
 }
 # tests/connect/test_commands.py, tests/sql/test_transform.py, tests/connect/test_exactly_once.py and
@@ -74,6 +75,14 @@ class Pairs(PipelineTest):
         self.create("plain", source | own | lines("captured_json"))
         event = json.loads(self.tool("consume", "plain.public.customers", "-c", 1, "-f", "%s"), parse_float=Decimal)
         self.assertEqual(event["after"], {"id": 1, "credit": Decimal("2.50"), "born": "1980-01-02", "note": None})
+
+    def test_the_first_postgres_source_creates_a_compacted_topic_on_request(self):
+        self.postgres.run("CREATE TABLE kept (id int PRIMARY KEY); INSERT INTO kept VALUES (1)", "shop")
+        own = {"name": "kept", "slot.name": "kept", "publication.name": "kept", "table.include.list": "public.kept",
+               "database.hostname": "127.0.0.1", "database.port": self.postgres.port, "database.password": databases.PASSWORD}
+        self.create("kept", example("cdc.md", "shop-changes.properties") | own | lines("compacted"))
+        self.until("the topic exists", lambda: "shop.public.kept" in self.tool("topic", "list"))
+        self.assertIn("cleanup.policy=compact", self.tool("topic", "describe", "shop.public.kept"))
 
     def test_the_first_mariadb_source_feeds_a_copy_with_its_prices(self):
         server = databases.MariaDb()
