@@ -8,8 +8,8 @@
 
 namespace moldau::connectors::sql {
 
-/// Notices fields whose types no longer suit their columns, as after a conversion in the source. The sink never changes
-/// a column's type.
+/// Notices fields whose types no longer suit their columns, as after a conversion in the source. The sink only
+/// widens columns.
 class field_types {
  public:
   /// Returns a warning, or an empty text. The field must have a schema.

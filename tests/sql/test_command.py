@@ -212,6 +212,9 @@ class Command(SqlTest):
             with self.subTest(source):
                 self.assertEqual(self.rows(f"SELECT id, (amount * 100)::INT, coupon FROM {source} ORDER BY id"),
                                  [(1, 1000, None), (2, 555, "X")])
+        (self.folder / "month2.csv").write_text("key,price\n3,7\n")
+        self.assertEqual(self.rows("FROM read_csv('month[02].csv', names = ['a', 'b'], header = true) ORDER BY a"),
+                         [(1, 10), (3, 7)])
         self.assertEqual(self.rows("SELECT max(filename) FROM 'month*.parquet'"), [("month1.parquet",)])
 
     def test_latest_follows_a_captured_table(self):

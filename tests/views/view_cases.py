@@ -95,5 +95,7 @@ class ViewTest(SqlTest):
         self.assertEqual(self.current(view), rows, self.task(view))
 
     def shown(self, view):
-        return next(one for one in parse_lines(self.sql("--output", "json", "SHOW MATERIALIZED VIEWS")[0])
-                    if one["name"] == view)
+        row = next(one for one in parse_lines(self.sql("--output", "json", "SHOW MATERIALIZED VIEWS")[0])
+                   if one["name"] == view)
+        self.assertNotIn("\n", row["message"])
+        return row

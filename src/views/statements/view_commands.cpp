@@ -23,6 +23,16 @@ sql::read_options without_progress(sql::read_options options) {
   return options;
 }
 
+/// For a table's cell, which would show a line break as an escape.
+std::string join_lines(std::string_view text) {
+  std::string out;
+  for (const auto line : std::views::split(text, '\n')) {
+    if (!out.empty()) out += "; ";
+    out += connect::detail::trim(std::string_view(line));
+  }
+  return out;
+}
+
 class view_commands {
  public:
   view_commands(const view_session& with, view_statement statement, client::admin admin)
@@ -505,11 +515,12 @@ class view_commands {
     std::vector<std::vector<connect::value>> rows;
     for (const auto& [name, connector] : all) {
       // Unknown numbers stay null.
-      auto& row = rows.emplace_back(std::vector<connect::value>{name, connector.state, {}, {}, {}, connector.message});
+      auto& row = rows.emplace_back(
+          std::vector<connect::value>{name, connector.state, {}, {}, {}, join_lines(connector.message)});
       const auto stored = read_stored(name);
       // An error may quote a record, so the console shows it only to those who may read the view's state.
       if (!stored && (connector.message.empty() || (with_.check_rights && is_denied(stored))))
-        row[5] = stored.error().message;
+        row[5] = join_lines(stored.error().message);
       if (connector.state == "RUNNING" && stored && !(*stored && (*stored)->progress.is_loaded)) row[1] = "LOADING";
       if (!stored || !*stored) continue;
       if (const auto ends = list_input_ends((*stored)->definition))
