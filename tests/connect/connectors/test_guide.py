@@ -79,7 +79,8 @@ class Pairs(PipelineTest):
     def test_the_first_postgres_source_creates_a_compacted_topic_on_request(self):
         self.postgres.run("CREATE TABLE kept (id int PRIMARY KEY); INSERT INTO kept VALUES (1)", "shop")
         own = {"name": "kept", "slot.name": "kept", "publication.name": "kept", "table.include.list": "public.kept",
-               "database.hostname": "127.0.0.1", "database.port": self.postgres.port, "database.password": databases.PASSWORD}
+               "database.hostname": "127.0.0.1", "database.port": self.postgres.port,
+               "database.password": databases.PASSWORD}
         self.create("kept", example("cdc.md", "shop-changes.properties") | own | lines("compacted"))
         self.until("the topic exists", lambda: "shop.public.kept" in self.tool("topic", "list"))
         self.assertIn("cleanup.policy=compact", self.tool("topic", "describe", "shop.public.kept"))
