@@ -33,9 +33,12 @@ std::string advice_on_connecting(const context& in) {
     if (node.is_fenced) continue;
     const std::string address = rt::endpoint{node.host, node.port}.to_string();
     if (describe_through(*through, address)) continue;
-    return fmt::format(
-        "{} answers, but sends clients to {}, which can't be reached: see the broker's advertised.listeners", servers,
-        address);
+    // Without a majority of voters, nobody fences a broker that has died.
+    const std::string advice =
+        about->nodes.size() == 1
+            ? "see the broker's advertised.listeners"
+            : fmt::format("is broker {} running? If so, see its advertised.listeners", node.id.value());
+    return fmt::format("{} answers, but sends clients to {}, which can't be reached: {}", servers, address, advice);
   }
   return {};
 }

@@ -3,6 +3,8 @@ import socket
 import subprocess
 
 from testbed.cases import WithBroker
+from testbed.cluster import ClusterTest
+from testbed.tool import run
 from testbed.waiting import wait_until
 
 
@@ -94,3 +96,38 @@ class Cluster(WithBroker):
         done = self.fails(1, "--timeout", 2000, "-b", "127.0.0.1:1", "topic", "list")
         self.assertIn("127.0.0.1:1", done.err)
         self.assertIn("is the broker running", done.err)
+
+
+class StoppedNodes(ClusterTest):
+    def unregister(self, node, stopped):
+        def is_fenced():
+            health = run("--output", "json", "cluster", "health", bootstrap=node.bootstrap)
+            return health.out and health.json["fenced_brokers"] == [stopped.number]
+
+        self.assertEqual(stopped.stop(), 0, stopped.log_tail())
+        self.until("the broker is fenced", is_fenced)
+        return self.tool(node, "cluster", "unregister", stopped.number)
+
+    def test_unregister_warns_of_an_only_replica_and_its_advice_keeps_the_records(self):
+        first, = self.nodes(1)
+        second = self.broker_only(2)
+        self.start_all([first, second])
+        self.create_topic(first, "narrow", "-p", 2, "-r", 1)
+        self.tool(first, "produce", "narrow", "-p", 0, stdin="a\n")
+        self.tool(first, "produce", "narrow", "-p", 1, stdin="b\n")
+        self.assertRegex(self.unregister(first, second).err, r"broker 2 has the only replica of narrow-[01], so .* drain 2")
+        second.start()
+        self.until_in_sync(first, "narrow")
+        self.tool(first, "cluster", "drain", 2)
+        self.assertEqual(self.unregister(first, second).err, "")
+        self.assertEqual(sorted(self.tool(first, "consume", "narrow", "-e").out.split()), ["a", "b"])
+
+    def test_produce_asks_whether_an_unreachable_broker_runs(self):
+        first, *others = nodes = self.nodes(3, {"broker.session.timeout.ms": "600000"})
+        self.start_all(nodes)
+        self.create_topic(first, "wide", "-p", 1, "-r", 3)
+        for node in others:
+            node.kill()
+        done = run("produce", "wide", "--timeout", 2000, stdin="a\n", bootstrap=first.bootstrap)
+        self.assertEqual(done.code, 1)
+        self.assertRegex(done.err, r"can't be reached: is broker [23] running\?")

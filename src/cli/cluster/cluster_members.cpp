@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "cli/cluster/cluster_commands.hpp"
+#include "cli/cluster/cluster_placement.hpp"
 #include "cli/cluster/cluster_state.hpp"
 #include "cli/io/io_progress.hpp"
 #include "cli/text/json_text.hpp"
@@ -67,6 +68,31 @@ int report_voter_change(const context& in, client::admin& admin, const result<vo
   fmt::print("node {} {}\n", id.value(), added ? "is a voter now" : "is no longer a voter");
   if (quorum) fmt::print("the quorum has {}\n", counted(quorum->voters.size(), "voter", "voters"));
   return exit_ok;
+}
+
+/// The partitions that have no replica on another broker.
+result<std::vector<std::string>> partitions_only_on(client::admin& admin, broker_id id) {
+  std::vector<std::string> out;
+  MOLDAU_TRY_ASSIGN(auto names, read_topic_names(admin));
+  if (names.empty()) return out;
+  MOLDAU_TRY_ASSIGN(const auto topics, admin.describe_topics(std::move(names)).get());
+  for (const auto& [name, topic] : topics) {
+    if (!topic) continue;
+    for (const client::described_partition& one : topic->partitions) {
+      if (one.replicas == std::vector{id}) out.push_back(fmt::format("{}-{}", name, one.id.value()));
+    }
+  }
+  return out;
+}
+
+void warn_of_only_replicas(client::admin& admin, broker_id id) {
+  const auto found = partitions_only_on(admin, id);
+  if (!found || found->empty()) return;
+  const std::string others = found->size() > 1 ? fmt::format(" and {} more", found->size() - 1) : "";
+  io::note(fmt::format(
+      "broker {0} has the only replica of {1}{2}, so don't delete its data. Start it again, and move its partitions "
+      "with 'moldau cluster drain {0}'",
+      id.value(), found->front(), others));
 }
 
 }  // namespace
@@ -133,6 +159,7 @@ int cluster_unregister(const context& in, const cluster_arguments& told) {
   if (const auto done = admin->unregister_broker(id).get(); !done) {
     return report(in, done.error(), "unregistering the broker");
   }
+  warn_of_only_replicas(*admin, id);
   if (in.output == output_form::json) {
     print_json({{"ok", true}});
   } else {
