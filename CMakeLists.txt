@@ -4,10 +4,10 @@ if(POLICY CMP0167)
   # Only CMake's own FindBoost finds a Boost that consists of headers, such as conda-forge's or an unpacked one.
   cmake_policy(SET CMP0167 OLD)
 endif()
-file(STRINGS ${CMAKE_CURRENT_SOURCE_DIR}/src/base/release.hpp release REGEX " release = ")
+file(STRINGS ${CMAKE_CURRENT_SOURCE_DIR}/src/core/base/release.hpp release REGEX " release = ")
 string(REGEX MATCH "[0-9]+\\.[0-9]+\\.[0-9]+" release "${release}")
 project(moldau VERSION ${release} LANGUAGES CXX)
-set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS src/base/release.hpp)
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS src/core/base/release.hpp)
 
 # These variables and the compile options hold for this folder and below: a project that includes moldau keeps its own.
 set(CMAKE_CXX_STANDARD 23)
@@ -37,12 +37,17 @@ add_custom_target(product)
 
 add_subdirectory(include)
 add_subdirectory(schemas)
-foreach(folder base bytes data rt rt_asio http wire config security peer storage raft metadata balance coord replica offline
-        object_store broker tiering client copy backup mirror schema records registry rest streams streams_testing sql views
-        views/runner views/durable connect operations views/statements console manifest cli kafka_tools)
-  if(EXISTS ${PROJECT_SOURCE_DIR}/src/${folder}/CMakeLists.txt)
-    add_subdirectory(src/${folder})
-  endif()
+foreach(folder
+    core/base core/bytes core/values core/rt core/real_world core/http core/wire core/config core/security core/peer
+    core/object_store core/schema
+    server/storage server/raft server/metadata server/balance server/coord server/replica server/offline server/broker
+    server/tiering server/registry server/http_produce
+    client streams streams/testing
+    sql/records sql/query sql/engine sql/views sql/views/runner sql/views/durable
+    connect
+    admin/copy admin/backup admin/mirror admin/operations sql/views/statements admin/console admin/manifest admin/cli
+    admin/kafka_tools)
+  add_subdirectory(src/${folder})
 endforeach()
 foreach(folder connectors testing examples apps python)
   add_subdirectory(${folder})

@@ -88,7 +88,7 @@ endif()
 # It also exports the classes of moldau/core, and rt::detached_frames::current for the other libraries.
 moldau_shared_library(client
   OBJECTS client client_first client_factory
-  DEPS peer security java_pattern http rt_asio wire rt bytes base
+  DEPS peer security java_pattern http real_world wire rt bytes base
   NAMESPACE moldau
   DESCRIPTION "Kafka client: producer, consumer, admin")
 target_sources(moldau_client_shared PRIVATE ${PROJECT_SOURCE_DIR}/src/client/shared_library/defaults.cpp)
@@ -101,7 +101,7 @@ install(FILES LICENSE NOTICE DESTINATION share/doc/moldau COMPONENT program)
 # It stands on the client's library: what the simulator runs, and the coroutines of what runs in it, meet in one list.
 moldau_shared_library(testing
   OBJECTS fake_broker fake_broker_factory sim
-  DEPS rt_asio wire rt bytes base
+  DEPS real_world wire rt bytes base
   NAMESPACE moldau::testing
   LINKS client
   DESCRIPTION "Kafka in memory and a simulator, for tests of programs that use Kafka")
@@ -111,7 +111,7 @@ install(DIRECTORY include/moldau/testing DESTINATION ${CMAKE_INSTALL_INCLUDEDIR}
 # that applications do.
 moldau_shared_library(streams
   OBJECTS streams streams_rows topology_driver
-  DEPS config data wire rt bytes base
+  DEPS config values wire rt bytes base
   NAMESPACE moldau::streams moldau::streams_testing
   LINKS client
   DESCRIPTION "Stream processing on Kafka topics, with state that survives")
@@ -122,7 +122,7 @@ install(DIRECTORY include/moldau/streams include/moldau/streams_testing
 # The registry's client and the serdes. Its Protobuf serde is a header, so it doesn't need libprotobuf.
 moldau_shared_library(schema
   OBJECTS schema_client
-  DEPS schema_mapping schema data security http wire rt bytes base
+  DEPS schema_mapping schema values security http wire rt bytes base
   NAMESPACE moldau::schema
   LINKS client
   DESCRIPTION "A schema registry's client, and serdes for Avro and Protobuf")

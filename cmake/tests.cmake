@@ -5,15 +5,15 @@ set(MOLDAU_TEST_KINDS unit tools golden fuzz cli faults interop sim demo install
 
 # The part that the tests in a folder belong to, unless they name one. The first match counts.
 set(MOLDAU_FOLDER_PARTS
-    "src/(base|bytes|rt|rt_asio|http|wire|config|security|peer)|testing/(sim|certificates)|tests/common=common"
-    "src/(storage|coord|offline|broker|rest)|tests/(broker|interop|sim)|apps/moldau-sim=broker"
-    "src/(raft|metadata|balance|replica|object_store|tiering|copy|backup|mirror)|tests/cluster=cluster"
+    "src/server/(raft|metadata|balance|replica|tiering)|src/core/object_store|src/admin/(copy|backup|mirror)|tests/cluster=cluster"
+    "src/core/schema|src/sql/records|src/server/registry|tests/registry=registry"
+    "src/connect|src/core/values|connectors|tests/connect=connect"
+    "src/core|testing/(sim|certificates)|tests/common=common"
+    "src/server|tests/(broker|interop|sim)|apps/moldau-sim=broker"
     "src/client|testing/fake_broker|tests/client=client"
-    "src/streams|src/streams_testing|tests/streams=streams"
-    "src/(connect|data)|connectors|tests/connect=connect"
-    "src/(schema|records|registry)|tests/registry=registry"
-    "src/(console|operations)|tests/console=console"
-    "src/(cli|manifest|sql|views)|tests/(cli|sql|views|view_queries)=cli"
+    "src/streams|tests/streams=streams"
+    "src/admin/(console|operations)|tests/console=console"
+    "src/(admin|sql)|tests/(cli|sql|views|view_queries)=cli"
     "tools|bench=tools"
     "tests/packaging=packaging"
     "tests/upgrade=upgrade")

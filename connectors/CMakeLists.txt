@@ -9,7 +9,7 @@ function(moldau_connector name)
   set(target moldau_connector_${name})
   # The plug-in, its tests and its fuzz target share one compilation.
   add_library(${target}_code STATIC ${sources})
-  target_link_libraries(${target}_code PUBLIC moldau_data moldau_time_zone ${arg_SYSTEM})
+  target_link_libraries(${target}_code PUBLIC moldau_values moldau_time_zone ${arg_SYSTEM})
   moldau_compile(${target}_code COLD ${arg_COLD} HOT ${arg_HOT})
   add_library(${target} MODULE $<TARGET_OBJECTS:${target}_code>)
   set_target_properties(${target} PROPERTIES

@@ -24,7 +24,7 @@ if(CMAKE_SYSROOT)
   # Debian's pyconfig.h includes a file from there.
   target_compile_options(python_binding PRIVATE -idirafter/usr/include)
 endif()
-target_link_libraries(python_binding PRIVATE moldau_topology_driver moldau_client_factory moldau_schema_client moldau_data
+target_link_libraries(python_binding PRIVATE moldau_topology_driver moldau_client_factory moldau_schema_client moldau_values
                       moldau_streams_rows)
 target_link_options(python_binding PRIVATE -Wl,--version-script=${exports} -Wl,--gc-sections)
 moldau_link_hot_code_first(python_binding streams)

@@ -19,7 +19,7 @@
 #include <thread>
 
 #include "moldau/connect/config.hpp"
-#include "views/durable/durable_view.hpp"
+#include "sql/views/durable/durable_view.hpp"
 
 namespace moldau::app {
 namespace {

@@ -12,7 +12,7 @@ add_custom_target(moldau_version
 # The sources that the program shares with the first program of `./dev up`.
 set(shared log_output.cpp memory_monitor.cpp process.cpp start.cpp start_nodes.cpp temporary_folders.cpp watchdog.cpp)
 add_library(moldau_app_start STATIC ${shared})
-target_link_libraries(moldau_app_start PUBLIC moldau_app_common moldau_broker moldau_rt_asio fmt::fmt
+target_link_libraries(moldau_app_start PUBLIC moldau_app_common moldau_broker moldau_real_world fmt::fmt
                       PRIVATE spdlog::spdlog nlohmann_json::nlohmann_json)
 moldau_compile(moldau_app_start COLD .)
 target_sources(moldau_app_start PRIVATE ${CMAKE_CURRENT_BINARY_DIR}/version.cpp)
@@ -29,9 +29,9 @@ list(REMOVE_ITEM sources ${shared} cpu_check.cpp)
 add_executable(moldau ${sources})
 moldau_group_sources(moldau COLD .)
 target_link_libraries(moldau PRIVATE moldau_app_start moldau_cli moldau_client_factory moldau_connect moldau_registry
-                                     moldau_kafka_tools moldau_rest moldau_tiering moldau_cpu_check
+                                     moldau_kafka_tools moldau_http_produce moldau_tiering moldau_cpu_check
                                      nlohmann_json::nlohmann_json)
-set(record_path broker replica storage wire rt_asio)
+set(record_path broker replica storage wire real_world)
 moldau_link_hot_code_first(moldau ${record_path} client_first cli_first connect)
 add_subdirectory(first)
 add_dependencies(moldau object_store)

@@ -14,14 +14,14 @@
 #include <utility>
 #include <vector>
 
-#include "cli/io/io.hpp"
-#include "cli/io/io_systemd.hpp"
-#include "config/providers.hpp"
+#include "admin/cli/io/io.hpp"
+#include "admin/cli/io/io_systemd.hpp"
+#include "core/config/providers.hpp"
 #include "connect/worker.hpp"
 #include "connect_setup.hpp"
 #include "log_output.hpp"
-#include "rt/spawn.hpp"
-#include "rt_asio/host.hpp"
+#include "core/rt/spawn.hpp"
+#include "core/real_world/host.hpp"
 #include "temporary_folders.hpp"
 #include "watchdog.hpp"
 

@@ -1,6 +1,6 @@
 #pragma once
 
-#include "cli/run.hpp"
+#include "admin/cli/run.hpp"
 
 namespace moldau::app {
 

@@ -10,7 +10,7 @@
 #include <string>
 #include <vector>
 
-#include "cli/io/io.hpp"
+#include "admin/cli/io/io.hpp"
 #include "connect.hpp"
 #include "connect/connector_keys.hpp"
 #include "connect/edition.hpp"

@@ -8,10 +8,10 @@
 #include <system_error>
 #include <utility>
 
-#include "cli/io/io.hpp"
-#include "cli/io/io_sources.hpp"
-#include "cli/jaas_login.hpp"
-#include "config/users_file.hpp"
+#include "admin/cli/io/io.hpp"
+#include "admin/cli/io/io_sources.hpp"
+#include "admin/cli/jaas_login.hpp"
+#include "core/config/users_file.hpp"
 #include "connect/worker.hpp"
 
 namespace moldau::app {

@@ -4,8 +4,8 @@
 #include <string>
 #include <vector>
 
-#include "cli/run.hpp"
-#include "config/providers.hpp"
+#include "admin/cli/run.hpp"
+#include "core/config/providers.hpp"
 #include "connect/plugins.hpp"
 #include "connect/worker_config.hpp"
 

@@ -9,9 +9,9 @@
 #include <cstdint>
 #include <fstream>
 
-#include "rt_asio/cgroup.hpp"
-#include "wire/decompression_limit.hpp"
-#include "wire/decompression_refresh.hpp"
+#include "core/real_world/cgroup.hpp"
+#include "core/wire/decompression_limit.hpp"
+#include "core/wire/decompression_refresh.hpp"
 
 namespace moldau::app {
 namespace {

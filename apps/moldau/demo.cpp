@@ -8,7 +8,7 @@
 #include <string>
 
 #include "apps/common/system.hpp"
-#include "cli/io/io.hpp"
+#include "admin/cli/io/io.hpp"
 
 namespace moldau::app {
 

@@ -4,9 +4,9 @@
 
 #include <utility>
 
-#include "config/users_file.hpp"
-#include "security/basic_login.hpp"
-#include "security/tls/https.hpp"
+#include "core/config/users_file.hpp"
+#include "core/security/basic_login.hpp"
+#include "core/security/tls/https.hpp"
 
 namespace moldau::app {
 namespace {

@@ -5,9 +5,9 @@
 #include <string>
 #include <string_view>
 
-#include "config/broker_config.hpp"
-#include "http/client.hpp"
-#include "security/basic_auth.hpp"
+#include "core/config/broker_config.hpp"
+#include "core/http/client.hpp"
+#include "core/security/basic_auth.hpp"
 
 namespace moldau::app {
 

@@ -7,11 +7,11 @@
 #include <utility>
 #include <vector>
 
-#include "broker/access/throttle.hpp"
-#include "broker/authentication/listener_loader.hpp"
-#include "broker/control_plane.hpp"
+#include "server/broker/access/throttle.hpp"
+#include "server/broker/authentication/listener_loader.hpp"
+#include "server/broker/control_plane.hpp"
 #include "client/await_on.hpp"
-#include "security/tls/settings.hpp"
+#include "core/security/tls/settings.hpp"
 
 namespace moldau::app {
 namespace {

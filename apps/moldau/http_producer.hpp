@@ -6,11 +6,11 @@
 #include <span>
 #include <string>
 
-#include "config/broker_config.hpp"
+#include "core/config/broker_config.hpp"
 #include "moldau/client/producer.hpp"
-#include "rest/writer.hpp"
-#include "rt/spawn.hpp"
-#include "rt/world.hpp"
+#include "server/http_produce/writer.hpp"
+#include "core/rt/spawn.hpp"
+#include "core/rt/world.hpp"
 
 namespace moldau::broker {
 class control_plane;

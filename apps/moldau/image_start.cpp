@@ -12,8 +12,8 @@
 #include <system_error>
 #include <vector>
 
-#include "cli/context.hpp"
-#include "cli/io/io_systemd.hpp"
+#include "admin/cli/context.hpp"
+#include "admin/cli/io/io_systemd.hpp"
 #include "start.hpp"
 
 namespace moldau::app {

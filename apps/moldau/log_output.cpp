@@ -8,7 +8,7 @@
 #include <nlohmann/json.hpp>
 #include <string>
 
-#include "cli/io/io_systemd.hpp"
+#include "admin/cli/io/io_systemd.hpp"
 
 namespace moldau::app {
 namespace {

@@ -2,7 +2,7 @@
 
 #include <memory>
 
-#include "base/log.hpp"
+#include "core/base/log.hpp"
 
 namespace moldau::app {
 

@@ -3,15 +3,15 @@
 #include <span>
 
 #include "archive_environment.hpp"
-#include "cli/run.hpp"
+#include "admin/cli/run.hpp"
 #include "connect.hpp"
-#include "console/query_process.hpp"
+#include "admin/console/query_process.hpp"
 #include "decompression.hpp"
 #include "demo.hpp"
 #include "image_start.hpp"
-#include "kafka_tools/run.hpp"
+#include "admin/kafka_tools/run.hpp"
 #include "process.hpp"
-#include "rt_asio/posix_file_system.hpp"
+#include "core/real_world/posix_file_system.hpp"
 #include "version.hpp"
 
 int main(int argc, char** argv) {

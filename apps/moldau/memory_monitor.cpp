@@ -10,8 +10,8 @@
 #include <new>
 #include <utility>
 
-#include "bytes/frame_pooling.hpp"
-#include "rt/spawn.hpp"
+#include "core/bytes/frame_pooling.hpp"
+#include "core/rt/spawn.hpp"
 
 namespace moldau::app {
 namespace {

@@ -5,10 +5,10 @@
 #include <memory>
 #include <vector>
 
-#include "base/metrics.hpp"
-#include "config/memory_plan.hpp"
-#include "rt/task.hpp"
-#include "rt/world.hpp"
+#include "core/base/metrics.hpp"
+#include "core/config/memory_plan.hpp"
+#include "core/rt/task.hpp"
+#include "core/rt/world.hpp"
 
 namespace moldau::app {
 

@@ -22,8 +22,8 @@
 #include <vector>
 
 #include "apps/common/system.hpp"
-#include "cli/context.hpp"
-#include "cli/io/io.hpp"
+#include "admin/cli/context.hpp"
+#include "admin/cli/io/io.hpp"
 
 namespace moldau::app {
 namespace {

@@ -8,15 +8,15 @@
 #include <utility>
 #include <vector>
 
-#include "broker/node.hpp"
-#include "broker/schema_validator.hpp"
-#include "broker/wiring/connection_factory.hpp"
-#include "config/listener_security.hpp"
-#include "config/text.hpp"
+#include "server/broker/node.hpp"
+#include "server/broker/schema_validator.hpp"
+#include "server/broker/wiring/connection_factory.hpp"
+#include "core/config/listener_security.hpp"
+#include "core/config/text.hpp"
 #include "http_listener.hpp"
-#include "registry/service.hpp"
-#include "rest/cluster_users.hpp"
-#include "security/basic_login.hpp"
+#include "server/registry/service.hpp"
+#include "server/http_produce/cluster_users.hpp"
+#include "core/security/basic_login.hpp"
 
 namespace moldau::app {
 namespace {

@@ -3,10 +3,10 @@
 #include <memory>
 #include <string>
 
-#include "config/broker_config.hpp"
+#include "core/config/broker_config.hpp"
 #include "moldau/core/result.hpp"
-#include "rt/task.hpp"
-#include "rt/world.hpp"
+#include "core/rt/task.hpp"
+#include "core/rt/world.hpp"
 
 namespace moldau::broker {
 class node;

@@ -5,12 +5,12 @@
 #include <algorithm>
 #include <utility>
 
-#include "broker/authentication/node_security.hpp"
-#include "broker/node.hpp"
+#include "server/broker/authentication/node_security.hpp"
+#include "server/broker/node.hpp"
 #include "http_listener.hpp"
 #include "http_producer.hpp"
-#include "registry/service.hpp"
-#include "rest/service.hpp"
+#include "server/registry/service.hpp"
+#include "server/http_produce/service.hpp"
 
 namespace moldau::app {
 namespace {

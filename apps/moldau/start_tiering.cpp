@@ -5,7 +5,7 @@
 #include <filesystem>
 
 #include "store_threads.hpp"
-#include "tiering/service.hpp"
+#include "server/tiering/service.hpp"
 
 namespace moldau::app {
 namespace {

@@ -12,7 +12,7 @@
 #include <thread>
 #include <utility>
 
-#include "rt/completion.hpp"
+#include "core/rt/completion.hpp"
 
 namespace moldau::app {
 namespace {

@@ -3,9 +3,9 @@
 #include <functional>
 #include <memory>
 
-#include "object_store/store.hpp"
-#include "rt/world.hpp"
-#include "tiering/async_store.hpp"
+#include "core/object_store/store.hpp"
+#include "core/rt/world.hpp"
+#include "server/tiering/async_store.hpp"
 
 namespace moldau::app {
 

@@ -5,7 +5,7 @@
 #include <string_view>
 #include <vector>
 
-#include "config/broker_config.hpp"
+#include "core/config/broker_config.hpp"
 
 /// Warnings about state in /tmp and /var/tmp. Links aren't followed, because a disk that hangs must not block the
 /// start.

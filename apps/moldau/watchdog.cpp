@@ -2,7 +2,7 @@
 
 #include <chrono>
 
-#include "cli/io/io_systemd.hpp"
+#include "admin/cli/io/io_systemd.hpp"
 
 namespace moldau::app {
 namespace {

@@ -2,8 +2,8 @@
 
 #include <memory>
 
-#include "rt/world.hpp"
-#include "rt_asio/host.hpp"
+#include "core/rt/world.hpp"
+#include "core/real_world/host.hpp"
 
 namespace moldau::app {
 

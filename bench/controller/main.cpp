@@ -17,20 +17,20 @@
 #include <string_view>
 #include <vector>
 
-#include "base/assert.hpp"
-#include "config/broker_config.hpp"
-#include "metadata/changes.hpp"
-#include "metadata/controller.hpp"
-#include "metadata/format.hpp"
-#include "metadata/loader.hpp"
-#include "metadata/snapshots.hpp"
-#include "wire/arena.hpp"
-#include "wire/protocol/broker_heartbeat_request.hpp"
-#include "wire/protocol/broker_heartbeat_response.hpp"
-#include "wire/protocol/broker_registration_request.hpp"
-#include "wire/protocol/broker_registration_response.hpp"
-#include "wire/protocol/create_topics_request.hpp"
-#include "wire/protocol/create_topics_response.hpp"
+#include "core/base/assert.hpp"
+#include "core/config/broker_config.hpp"
+#include "server/metadata/changes.hpp"
+#include "server/metadata/controller.hpp"
+#include "server/metadata/format.hpp"
+#include "server/metadata/loader.hpp"
+#include "server/metadata/snapshots.hpp"
+#include "core/wire/arena.hpp"
+#include "core/wire/protocol/broker_heartbeat_request.hpp"
+#include "core/wire/protocol/broker_heartbeat_response.hpp"
+#include "core/wire/protocol/broker_registration_request.hpp"
+#include "core/wire/protocol/broker_registration_response.hpp"
+#include "core/wire/protocol/create_topics_request.hpp"
+#include "core/wire/protocol/create_topics_response.hpp"
 
 namespace {
 

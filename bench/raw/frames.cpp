@@ -6,19 +6,19 @@
 #include <cstring>
 
 #include "bench/arguments.hpp"
-#include "bytes/endian.hpp"
-#include "wire/batch_builder.hpp"
-#include "wire/protocol/api_keys.hpp"
-#include "wire/protocol/create_topics_request.hpp"
-#include "wire/protocol/create_topics_response.hpp"
-#include "wire/protocol/fetch_request.hpp"
-#include "wire/protocol/fetch_response.hpp"
-#include "wire/protocol/metadata_request.hpp"
-#include "wire/protocol/metadata_response.hpp"
-#include "wire/protocol/produce_request.hpp"
-#include "wire/protocol/produce_response.hpp"
-#include "wire/protocol/request_header.hpp"
-#include "wire/protocol/response_header.hpp"
+#include "core/bytes/endian.hpp"
+#include "core/wire/batch_builder.hpp"
+#include "core/wire/protocol/api_keys.hpp"
+#include "core/wire/protocol/create_topics_request.hpp"
+#include "core/wire/protocol/create_topics_response.hpp"
+#include "core/wire/protocol/fetch_request.hpp"
+#include "core/wire/protocol/fetch_response.hpp"
+#include "core/wire/protocol/metadata_request.hpp"
+#include "core/wire/protocol/metadata_response.hpp"
+#include "core/wire/protocol/produce_request.hpp"
+#include "core/wire/protocol/produce_response.hpp"
+#include "core/wire/protocol/request_header.hpp"
+#include "core/wire/protocol/response_header.hpp"
 
 namespace moldau::bench {
 

@@ -18,9 +18,9 @@
 #include "bench/arguments.hpp"
 #include "bench/raw/frames.hpp"
 #include "bench/raw/socket.hpp"
-#include "bytes/endian.hpp"
-#include "wire/compression.hpp"
-#include "wire/record_batch.hpp"
+#include "core/bytes/endian.hpp"
+#include "core/wire/compression.hpp"
+#include "core/wire/record_batch.hpp"
 
 namespace moldau::bench {
 namespace {

@@ -15,7 +15,7 @@
 #include <utility>
 
 #include "bench/arguments.hpp"
-#include "bytes/endian.hpp"
+#include "core/bytes/endian.hpp"
 
 namespace moldau::bench {
 namespace {

@@ -6,9 +6,9 @@
 #include <span>
 #include <utility>
 
-#include "bytes/endian.hpp"
-#include "wire/protocol/api_keys.hpp"
-#include "wire/record_batch.hpp"
+#include "core/bytes/endian.hpp"
+#include "core/wire/protocol/api_keys.hpp"
+#include "core/wire/record_batch.hpp"
 
 namespace moldau::bench {
 

@@ -13,8 +13,8 @@
 #include "bench/raw/relay_connection.hpp"
 #include "bench/raw/relay_log.hpp"
 #include "bench/raw/responses.hpp"
-#include "wire/protocol/fetch_request.hpp"
-#include "wire/protocol/produce_request.hpp"
+#include "core/wire/protocol/fetch_request.hpp"
+#include "core/wire/protocol/produce_request.hpp"
 
 namespace moldau::bench {
 

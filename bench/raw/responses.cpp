@@ -6,16 +6,16 @@
 #include <cstddef>
 #include <string_view>
 
-#include "bytes/endian.hpp"
-#include "wire/protocol/api_keys.hpp"
-#include "wire/protocol/api_versions_response.hpp"
-#include "wire/protocol/find_coordinator_response.hpp"
-#include "wire/protocol/init_producer_id_response.hpp"
-#include "wire/protocol/list_offsets_request.hpp"
-#include "wire/protocol/list_offsets_response.hpp"
-#include "wire/protocol/metadata_request.hpp"
-#include "wire/protocol/metadata_response.hpp"
-#include "wire/protocol/response_header.hpp"
+#include "core/bytes/endian.hpp"
+#include "core/wire/protocol/api_keys.hpp"
+#include "core/wire/protocol/api_versions_response.hpp"
+#include "core/wire/protocol/find_coordinator_response.hpp"
+#include "core/wire/protocol/init_producer_id_response.hpp"
+#include "core/wire/protocol/list_offsets_request.hpp"
+#include "core/wire/protocol/list_offsets_response.hpp"
+#include "core/wire/protocol/metadata_request.hpp"
+#include "core/wire/protocol/metadata_response.hpp"
+#include "core/wire/protocol/response_header.hpp"
 
 namespace moldau::bench {
 

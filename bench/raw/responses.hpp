@@ -7,10 +7,10 @@
 
 #include "bench/arguments.hpp"
 #include "moldau/core/bytes.hpp"
-#include "wire/protocol/fetch_response.hpp"
-#include "wire/protocol/produce_response.hpp"
-#include "wire/protocol/request_header.hpp"
-#include "wire/writer.hpp"
+#include "core/wire/protocol/fetch_response.hpp"
+#include "core/wire/protocol/produce_response.hpp"
+#include "core/wire/protocol/request_header.hpp"
+#include "core/wire/writer.hpp"
 
 namespace moldau::bench {
 

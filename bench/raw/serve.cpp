@@ -21,13 +21,13 @@
 #include "bench/loopback.hpp"
 #include "bench/raw/frames.hpp"
 #include "bench/raw/responses.hpp"
-#include "bytes/endian.hpp"
-#include "wire/protocol/api_keys.hpp"
-#include "wire/protocol/fetch_request.hpp"
-#include "wire/protocol/fetch_response.hpp"
-#include "wire/protocol/produce_request.hpp"
-#include "wire/protocol/produce_response.hpp"
-#include "wire/protocol/request_header.hpp"
+#include "core/bytes/endian.hpp"
+#include "core/wire/protocol/api_keys.hpp"
+#include "core/wire/protocol/fetch_request.hpp"
+#include "core/wire/protocol/fetch_response.hpp"
+#include "core/wire/protocol/produce_request.hpp"
+#include "core/wire/protocol/produce_response.hpp"
+#include "core/wire/protocol/request_header.hpp"
 
 namespace moldau::bench {
 

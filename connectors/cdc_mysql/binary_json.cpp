@@ -6,8 +6,8 @@
 #include <cstdio>
 
 #include "cells.hpp"
-#include "data/base64.hpp"
-#include "data/json.hpp"
+#include "core/values/base64.hpp"
+#include "core/values/json.hpp"
 #include "moldau/connect/utf8.hpp"
 #include "wire.hpp"
 

@@ -2,7 +2,7 @@
 
 #include <limits>
 
-#include "data/opt_in_settings.hpp"
+#include "core/values/opt_in_settings.hpp"
 
 namespace moldau::connectors::cdc::mysql {
 

@@ -5,7 +5,7 @@
 #include <string_view>
 #include <vector>
 
-#include "data/time_zone.hpp"
+#include "core/values/time_zone.hpp"
 
 namespace moldau::connectors::clickhouse {
 

@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "data/logical_types.hpp"
+#include "core/values/logical_types.hpp"
 #include "row_binary.hpp"
 
 namespace moldau::connectors::clickhouse {

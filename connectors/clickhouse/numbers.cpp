@@ -7,7 +7,7 @@
 #include <cmath>
 #include <cstdlib>
 
-#include "data/written_numbers.hpp"
+#include "core/values/written_numbers.hpp"
 #include "moldau/connect/decimal.hpp"
 
 namespace moldau::connectors::clickhouse {

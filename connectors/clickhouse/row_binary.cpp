@@ -9,8 +9,8 @@
 
 #include "common/assert.hpp"
 #include "common/padded_number.hpp"
-#include "data/json.hpp"
-#include "data/written_numbers.hpp"
+#include "core/values/json.hpp"
+#include "core/values/written_numbers.hpp"
 #include "moldau/connect/connector.hpp"
 #include "numbers.hpp"
 #include "times.hpp"

@@ -4,10 +4,10 @@
 #include <utility>
 
 #include "common/assert.hpp"
-#include "data/json.hpp"
-#include "data/logical_types.hpp"
-#include "data/wrapped_rows.hpp"
-#include "data/written_numbers.hpp"
+#include "core/values/json.hpp"
+#include "core/values/logical_types.hpp"
+#include "core/values/wrapped_rows.hpp"
+#include "core/values/written_numbers.hpp"
 #include "logical_values.hpp"
 #include "moldau/connect/connector.hpp"
 #include "row_binary.hpp"

@@ -4,7 +4,7 @@
 #include <ranges>
 #include <utility>
 
-#include "data/json.hpp"
+#include "core/values/json.hpp"
 
 namespace moldau::connectors::clickhouse {
 namespace {

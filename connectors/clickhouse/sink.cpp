@@ -8,8 +8,8 @@
 #include "common/sink_inspection.hpp"
 #include "common/task_note.hpp"
 #include "common/topic_lookup.hpp"
-#include "data/backoff.hpp"
-#include "data/opt_in_settings.hpp"
+#include "core/values/backoff.hpp"
+#include "core/values/opt_in_settings.hpp"
 
 namespace moldau::connectors::clickhouse {
 namespace {

@@ -5,8 +5,8 @@
 #include <utility>
 
 #include "common/http/http_settings.hpp"
-#include "data/opt_in_settings.hpp"
-#include "data/wrapped_rows.hpp"
+#include "core/values/opt_in_settings.hpp"
+#include "core/values/wrapped_rows.hpp"
 #include "parsing_settings.hpp"
 #include "table.hpp"
 

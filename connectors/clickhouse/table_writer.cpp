@@ -5,7 +5,7 @@
 
 #include "changes.hpp"
 #include "common/task_note.hpp"
-#include "data/copy_marks.hpp"
+#include "core/values/copy_marks.hpp"
 
 namespace moldau::connectors::clickhouse {
 namespace {

@@ -4,7 +4,7 @@
 #include <optional>
 #include <string_view>
 
-#include "data/calendar.hpp"
+#include "core/values/calendar.hpp"
 #include "moldau/connect/connector.hpp"
 #include "numbers.hpp"
 

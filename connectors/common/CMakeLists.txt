@@ -9,7 +9,7 @@ function(moldau_connector_library name)
   set(target moldau_connector_common_${name})
   add_library(${target} STATIC ${sources})
   target_include_directories(${target} PUBLIC ${PROJECT_SOURCE_DIR}/connectors)
-  target_link_libraries(${target} PUBLIC moldau_data moldau_time_zone ${arg_SYSTEM})
+  target_link_libraries(${target} PUBLIC moldau_values moldau_time_zone ${arg_SYSTEM})
   moldau_compile(${target})
 
   file(GLOB tests CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/tests/*.cpp)

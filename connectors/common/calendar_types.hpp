@@ -1,6 +1,6 @@
 #pragma once
 
-#include "data/logical_types.hpp"
+#include "core/values/logical_types.hpp"
 
 namespace moldau::connectors {
 

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "data/json_nesting.hpp"
+#include "core/values/json_nesting.hpp"
 
 namespace moldau::connectors::datagen {
 namespace {

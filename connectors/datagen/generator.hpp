@@ -6,7 +6,7 @@
 #include <string_view>
 #include <vector>
 
-#include "schema/formats/avro_connect.hpp"
+#include "core/schema/formats/avro_connect.hpp"
 #include "value_makers.hpp"
 
 namespace moldau::connectors::datagen {

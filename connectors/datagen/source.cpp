@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "quickstarts.hpp"
-#include "schema/limits.hpp"
+#include "core/schema/limits.hpp"
 
 namespace moldau::connectors::datagen {
 namespace {

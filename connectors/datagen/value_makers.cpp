@@ -10,7 +10,7 @@
 #include "annotations.hpp"
 #include "moldau/connect/decimal.hpp"
 #include "moldau/schema/framing.hpp"
-#include "schema/avro_codec.hpp"
+#include "core/schema/avro_codec.hpp"
 #include "text_pattern.hpp"
 
 namespace moldau::connectors::datagen {

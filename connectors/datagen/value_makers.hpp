@@ -8,7 +8,7 @@
 
 #include "moldau/core/result.hpp"
 #include "random.hpp"
-#include "schema/avro_types.hpp"
+#include "core/schema/avro_types.hpp"
 
 namespace moldau::connectors::datagen {
 

@@ -7,7 +7,7 @@
 #include <string_view>
 #include <vector>
 
-#include "data/moved_lists.hpp"
+#include "core/values/moved_lists.hpp"
 #include "log_file.hpp"
 #include "moldau/connect/value.hpp"
 

@@ -7,7 +7,7 @@
 #include <string_view>
 
 #include "common/text/line_splitter.hpp"
-#include "data/java_pattern.hpp"
+#include "core/values/java_pattern.hpp"
 
 namespace moldau::connectors::file {
 

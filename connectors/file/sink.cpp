@@ -9,8 +9,8 @@
 #include <cstring>
 #include <filesystem>
 
-#include "data/java_text.hpp"
-#include "data/json.hpp"
+#include "core/values/java_text.hpp"
+#include "core/values/json.hpp"
 
 namespace moldau::connectors::file {
 

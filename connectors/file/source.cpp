@@ -10,8 +10,8 @@
 #include <utility>
 
 #include "common/task_note.hpp"
-#include "data/json.hpp"
-#include "data/written_numbers.hpp"
+#include "core/values/json.hpp"
+#include "core/values/written_numbers.hpp"
 
 namespace moldau::connectors::file {
 

@@ -7,9 +7,9 @@
 #include <span>
 
 #include "common/http/http_settings.hpp"
-#include "data/backoff.hpp"
-#include "data/base64.hpp"
-#include "data/json.hpp"
+#include "core/values/backoff.hpp"
+#include "core/values/base64.hpp"
+#include "core/values/json.hpp"
 #include "keys.hpp"
 
 namespace moldau::connectors::http {

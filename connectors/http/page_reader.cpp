@@ -7,10 +7,10 @@
 #include <ranges>
 #include <utility>
 
-#include "data/calendar.hpp"
-#include "data/field_path.hpp"
-#include "data/json.hpp"
-#include "data/written_numbers.hpp"
+#include "core/values/calendar.hpp"
+#include "core/values/field_path.hpp"
+#include "core/values/json.hpp"
+#include "core/values/written_numbers.hpp"
 #include "moldau/connect/decimal.hpp"
 #include "moldau/connect/utf8.hpp"
 #include "stored_link.hpp"

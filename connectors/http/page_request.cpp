@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "common/assert.hpp"
-#include "data/json.hpp"
+#include "core/values/json.hpp"
 #include "stored_link.hpp"
 
 namespace moldau::connectors::http {

@@ -3,8 +3,8 @@
 #include <algorithm>
 
 #include "common/http/http_client.hpp"
-#include "data/field_path.hpp"
-#include "data/json.hpp"
+#include "core/values/field_path.hpp"
+#include "core/values/json.hpp"
 
 namespace moldau::connectors::http {
 namespace {

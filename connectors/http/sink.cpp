@@ -2,7 +2,7 @@
 
 #include <chrono>
 
-#include "data/json.hpp"
+#include "core/values/json.hpp"
 
 namespace moldau::connectors::http {
 namespace {

@@ -1,6 +1,6 @@
 #include "sink_config.hpp"
 
-#include "data/opt_in_settings.hpp"
+#include "core/values/opt_in_settings.hpp"
 #include "keys.hpp"
 
 namespace moldau::connectors::http {

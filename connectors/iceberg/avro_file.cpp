@@ -5,7 +5,7 @@
 #include "common/avro/avro_blocks.hpp"
 #include "file_store.hpp"
 #include "moldau/schema/framing.hpp"
-#include "schema/avro_codec.hpp"
+#include "core/schema/avro_codec.hpp"
 
 namespace moldau::connectors::iceberg {
 namespace {

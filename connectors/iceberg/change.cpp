@@ -1,6 +1,6 @@
 #include "change.hpp"
 
-#include "data/field_path.hpp"
+#include "core/values/field_path.hpp"
 #include "members.hpp"
 
 namespace moldau::connectors::iceberg {

@@ -4,7 +4,7 @@
 #include <optional>
 #include <utility>
 
-#include "data/backoff.hpp"
+#include "core/values/backoff.hpp"
 #include "manifest_merge.hpp"
 #include "write_options.hpp"
 

@@ -5,7 +5,7 @@
 
 #include "common/http/http_settings.hpp"
 #include "common/s3/config_keys.hpp"
-#include "data/opt_in_settings.hpp"
+#include "core/values/opt_in_settings.hpp"
 #include "file_store.hpp"
 #include "moldau/connect/utf8.hpp"
 #include "write_options.hpp"

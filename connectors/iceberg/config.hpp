@@ -8,8 +8,8 @@
 #include <vector>
 
 #include "common/http/http_client.hpp"
-#include "data/java_pattern.hpp"
-#include "data/placeholder.hpp"
+#include "core/values/java_pattern.hpp"
+#include "core/values/placeholder.hpp"
 #include "evolution.hpp"
 #include "partitioning.hpp"
 

@@ -7,7 +7,7 @@
 #include "common/parquet/plugin_loader.hpp"
 #include "common/s3/connection_config.hpp"
 #include "common/sink_inspection.hpp"
-#include "data/opt_in_settings.hpp"
+#include "core/values/opt_in_settings.hpp"
 #include "rest_catalog.hpp"
 
 namespace moldau::connectors::iceberg {

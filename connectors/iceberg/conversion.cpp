@@ -8,11 +8,11 @@
 
 #include "common/padded_number.hpp"
 #include "common/sql/times.hpp"
-#include "data/base64.hpp"
-#include "data/java_text.hpp"
-#include "data/json.hpp"
-#include "data/logical_types.hpp"
-#include "data/padded_decimals.hpp"
+#include "core/values/base64.hpp"
+#include "core/values/java_text.hpp"
+#include "core/values/json.hpp"
+#include "core/values/logical_types.hpp"
+#include "core/values/padded_decimals.hpp"
 #include "moldau/connect/decimal.hpp"
 #include "moldau/connect/utf8.hpp"
 

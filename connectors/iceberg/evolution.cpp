@@ -6,11 +6,11 @@
 #include <utility>
 
 #include "conversion.hpp"
-#include "data/copy_marks.hpp"
-#include "data/inferred_types.hpp"
-#include "data/marked_times.hpp"
-#include "data/padded_decimals.hpp"
-#include "data/wrapped_rows.hpp"
+#include "core/values/copy_marks.hpp"
+#include "core/values/inferred_types.hpp"
+#include "core/values/marked_times.hpp"
+#include "core/values/padded_decimals.hpp"
+#include "core/values/wrapped_rows.hpp"
 #include "members.hpp"
 #include "moldau/connect/utf8.hpp"
 

@@ -9,7 +9,7 @@
 #include <tuple>
 
 #include "avro_file.hpp"
-#include "data/json.hpp"
+#include "core/values/json.hpp"
 
 namespace moldau::connectors::iceberg {
 namespace {

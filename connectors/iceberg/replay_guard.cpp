@@ -4,7 +4,7 @@
 
 #include "commit.hpp"
 #include "common/task_note.hpp"
-#include "data/same_text.hpp"
+#include "core/values/same_text.hpp"
 
 namespace moldau::connectors::iceberg {
 namespace {

@@ -5,7 +5,7 @@
 #include <set>
 #include <utility>
 
-#include "data/json.hpp"
+#include "core/values/json.hpp"
 #include "rest_session.hpp"
 
 namespace moldau::connectors::iceberg {

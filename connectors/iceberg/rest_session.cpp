@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "catalog.hpp"
-#include "data/json.hpp"
+#include "core/values/json.hpp"
 
 namespace moldau::connectors::iceberg {
 namespace {

@@ -6,8 +6,8 @@
 #include "change.hpp"
 #include "common/s3/config_keys.hpp"
 #include "common/topic_lookup.hpp"
-#include "data/field_path.hpp"
-#include "data/java_text.hpp"
+#include "core/values/field_path.hpp"
+#include "core/values/java_text.hpp"
 
 namespace moldau::connectors::iceberg {
 namespace {

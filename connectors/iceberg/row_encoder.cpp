@@ -6,7 +6,7 @@
 #include "change.hpp"
 #include "common/assert.hpp"
 #include "conversion.hpp"
-#include "data/same_text.hpp"
+#include "core/values/same_text.hpp"
 #include "members.hpp"
 
 namespace moldau::connectors::iceberg {

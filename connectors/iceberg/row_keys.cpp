@@ -3,9 +3,9 @@
 #include <algorithm>
 #include <utility>
 
-#include "data/envelope.hpp"
-#include "data/java_text.hpp"
-#include "data/json.hpp"
+#include "core/values/envelope.hpp"
+#include "core/values/java_text.hpp"
+#include "core/values/json.hpp"
 #include "members.hpp"
 
 namespace moldau::connectors::iceberg {

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "connector.hpp"
-#include "data/same_text.hpp"
+#include "core/values/same_text.hpp"
 
 namespace moldau::connectors::iceberg {
 

@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "common/assert.hpp"
-#include "data/same_text.hpp"
+#include "core/values/same_text.hpp"
 #include "members.hpp"
 
 namespace moldau::connectors::iceberg {

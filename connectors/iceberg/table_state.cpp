@@ -4,7 +4,7 @@
 #include <map>
 
 #include "catalog.hpp"
-#include "data/json.hpp"
+#include "core/values/json.hpp"
 
 namespace moldau::connectors::iceberg {
 namespace {

@@ -2,7 +2,7 @@
 #include <limits>
 
 #include "common/sql/times.hpp"
-#include "data/calendar.hpp"
+#include "core/values/calendar.hpp"
 #include "partitioning.hpp"
 
 namespace moldau::connectors::iceberg {

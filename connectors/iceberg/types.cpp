@@ -4,7 +4,7 @@
 #include <array>
 #include <cmath>
 
-#include "data/json.hpp"
+#include "core/values/json.hpp"
 
 namespace moldau::connectors::iceberg {
 namespace {

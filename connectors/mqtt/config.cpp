@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "rt_asio/posix_file_system.hpp"
+#include "core/real_world/posix_file_system.hpp"
 
 namespace moldau::connectors::mqtt {
 namespace {

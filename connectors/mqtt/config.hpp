@@ -10,7 +10,7 @@
 
 #include "moldau/connect/connector.hpp"
 #include "packets.hpp"
-#include "security/tls/context.hpp"
+#include "core/security/tls/context.hpp"
 
 namespace moldau::connectors::mqtt {
 

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "common/assert.hpp"
-#include "data/backoff.hpp"
+#include "core/values/backoff.hpp"
 
 namespace moldau::connectors::mqtt {
 

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "data/json.hpp"
+#include "core/values/json.hpp"
 
 namespace moldau::connectors::mqtt {
 namespace {

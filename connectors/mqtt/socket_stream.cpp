@@ -15,8 +15,8 @@
 #include <system_error>
 #include <utility>
 
-#include "security/tls/failure.hpp"
-#include "security/tls/server_name.hpp"
+#include "core/security/tls/failure.hpp"
+#include "core/security/tls/server_name.hpp"
 
 namespace moldau::connectors::mqtt {
 namespace {

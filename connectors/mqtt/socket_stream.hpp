@@ -7,7 +7,7 @@
 #include <string_view>
 
 #include "config.hpp"
-#include "rt_asio/unique_fd.hpp"
+#include "core/real_world/unique_fd.hpp"
 
 struct ssl_st;
 

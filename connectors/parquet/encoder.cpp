@@ -15,7 +15,7 @@
 #include <utility>
 #include <vector>
 
-#include "data/padded_decimals.hpp"
+#include "core/values/padded_decimals.hpp"
 #include "moldau/connect/connector.hpp"
 #include "moldau/connect/decimal.hpp"
 #include "moldau/connect/utf8.hpp"

@@ -7,7 +7,7 @@
 #include "common/assert.hpp"
 #include "moldau/connect/connector.hpp"
 #include "moldau/schema/framing.hpp"
-#include "schema/formats/avro_connect.hpp"
+#include "core/schema/formats/avro_connect.hpp"
 
 namespace moldau::connectors::s3 {
 namespace {

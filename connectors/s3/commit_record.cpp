@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "common/topic_lookup.hpp"
-#include "data/json.hpp"
+#include "core/values/json.hpp"
 #include "moldau/connect/connector.hpp"
 #include "object_listing.hpp"
 

@@ -6,10 +6,10 @@
 #include <utility>
 #include <vector>
 
-#include "data/base64.hpp"
-#include "data/inferred_types.hpp"
-#include "data/json.hpp"
-#include "data/marked_times.hpp"
+#include "core/values/base64.hpp"
+#include "core/values/inferred_types.hpp"
+#include "core/values/json.hpp"
+#include "core/values/marked_times.hpp"
 #include "moldau/connect/connector.hpp"
 #include "moldau/connect/decimal.hpp"
 

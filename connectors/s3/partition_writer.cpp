@@ -5,7 +5,7 @@
 
 #include "common/task_note.hpp"
 #include "common/topic_lookup.hpp"
-#include "data/calendar.hpp"
+#include "core/values/calendar.hpp"
 
 namespace moldau::connectors::s3 {
 namespace {

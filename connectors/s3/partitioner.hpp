@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "common/s3/config_keys.hpp"
-#include "data/time_zone.hpp"
+#include "core/values/time_zone.hpp"
 #include "moldau/connect/record.hpp"
 #include "path_times.hpp"
 

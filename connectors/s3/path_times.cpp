@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "data/calendar.hpp"
+#include "core/values/calendar.hpp"
 #include "moldau/connect/config.hpp"
 #include "object_names.hpp"
 

@@ -1,7 +1,7 @@
 #include "sink.hpp"
 #include "common/s3/config_keys.hpp"
 #include "common/sink_inspection.hpp"
-#include "data/opt_in_settings.hpp"
+#include "core/values/opt_in_settings.hpp"
 
 #include <algorithm>
 #include <tuple>

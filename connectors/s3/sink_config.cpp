@@ -5,7 +5,7 @@
 
 #include "avro_writer.hpp"
 #include "common/s3/connection_config.hpp"
-#include "data/opt_in_settings.hpp"
+#include "core/values/opt_in_settings.hpp"
 #include "inferred_format.hpp"
 #include "parquet_loader.hpp"
 #include "text_formats.hpp"

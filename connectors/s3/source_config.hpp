@@ -8,7 +8,7 @@
 
 #include "common/s3/config_keys.hpp"
 #include "common/s3/s3_client.hpp"
-#include "data/java_pattern.hpp"
+#include "core/values/java_pattern.hpp"
 #include "object_names.hpp"
 #include "text_decoders.hpp"
 

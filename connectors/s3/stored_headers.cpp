@@ -7,10 +7,10 @@
 #include <string_view>
 #include <utility>
 
-#include "data/base64.hpp"
-#include "data/java_text.hpp"
-#include "data/json.hpp"
-#include "data/written_numbers.hpp"
+#include "core/values/base64.hpp"
+#include "core/values/java_text.hpp"
+#include "core/values/json.hpp"
+#include "core/values/written_numbers.hpp"
 #include "moldau/connect/connector.hpp"
 #include "moldau/connect/decimal.hpp"
 

@@ -6,9 +6,9 @@
 
 #include "common/text/csv_reader.hpp"
 #include "common/text/line_splitter.hpp"
-#include "data/base64.hpp"
-#include "data/json_nesting.hpp"
-#include "data/written_numbers.hpp"
+#include "core/values/base64.hpp"
+#include "core/values/json_nesting.hpp"
+#include "core/values/written_numbers.hpp"
 #include "moldau/connect/connector.hpp"
 #include "text_formats.hpp"
 

@@ -8,8 +8,8 @@
 #include <utility>
 #include <vector>
 
-#include "data/base64.hpp"
-#include "data/json.hpp"
+#include "core/values/base64.hpp"
+#include "core/values/json.hpp"
 #include "moldau/connect/connector.hpp"
 
 namespace moldau::connectors::s3 {

@@ -7,10 +7,10 @@
 #include <optional>
 
 #include "common/calendar_types.hpp"
-#include "data/field_path.hpp"
-#include "data/json.hpp"
-#include "data/unlikely_times.hpp"
-#include "data/written_numbers.hpp"
+#include "core/values/field_path.hpp"
+#include "core/values/json.hpp"
+#include "core/values/unlikely_times.hpp"
+#include "core/values/written_numbers.hpp"
 #include "moldau/connect/decimal.hpp"
 #include "moldau/connect/utf8.hpp"
 

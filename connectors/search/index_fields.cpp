@@ -11,9 +11,9 @@
 #include <utility>
 #include <vector>
 
-#include "data/json.hpp"
-#include "data/logical_types.hpp"
-#include "data/marked_times.hpp"
+#include "core/values/json.hpp"
+#include "core/values/logical_types.hpp"
+#include "core/values/marked_times.hpp"
 #include "documents.hpp"
 #include "moldau/connect/connector.hpp"
 #include "moldau/connect/decimal.hpp"

@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "common/http/http_settings.hpp"
-#include "data/opt_in_settings.hpp"
+#include "core/values/opt_in_settings.hpp"
 
 namespace moldau::connectors::search {
 

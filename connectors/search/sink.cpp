@@ -8,9 +8,9 @@
 #include "bulk_response.hpp"
 #include "common/task_note.hpp"
 #include "common/topic_lookup.hpp"
-#include "data/backoff.hpp"
-#include "data/json.hpp"
-#include "data/logical_types.hpp"
+#include "core/values/backoff.hpp"
+#include "core/values/json.hpp"
+#include "core/values/logical_types.hpp"
 
 namespace moldau::connectors::search {
 

@@ -1,5 +1,5 @@
 #include "access.hpp"
-#include "data/opt_in_settings.hpp"
+#include "core/values/opt_in_settings.hpp"
 
 #include <algorithm>
 #include <utility>

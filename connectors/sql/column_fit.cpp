@@ -5,9 +5,9 @@
 #include <cmath>
 #include <limits>
 
-#include "data/json.hpp"
-#include "data/padded_decimals.hpp"
-#include "data/written_numbers.hpp"
+#include "core/values/json.hpp"
+#include "core/values/padded_decimals.hpp"
+#include "core/values/written_numbers.hpp"
 #include "moldau/connect/decimal.hpp"
 #include "time_texts.hpp"
 #include "value_text.hpp"

@@ -5,8 +5,8 @@
 #include <utility>
 
 #include "common/sql/times.hpp"
-#include "data/copy_marks.hpp"
-#include "data/logical_types.hpp"
+#include "core/values/copy_marks.hpp"
+#include "core/values/logical_types.hpp"
 #include "moldau/connect/decimal.hpp"
 #include "postgres_values.hpp"
 

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <cstdint>
 
-#include "data/marked_times.hpp"
+#include "core/values/marked_times.hpp"
 #include "type_names.hpp"
 
 namespace moldau::connectors::sql {

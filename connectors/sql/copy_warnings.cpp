@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <cstddef>
 
-#include "data/unlikely_times.hpp"
+#include "core/values/unlikely_times.hpp"
 
 namespace moldau::connectors::sql {
 

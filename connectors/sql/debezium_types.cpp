@@ -4,7 +4,7 @@
 #include <optional>
 
 #include "column_fit.hpp"
-#include "data/logical_types.hpp"
+#include "core/values/logical_types.hpp"
 #include "type_names.hpp"
 
 namespace moldau::connectors::sql {

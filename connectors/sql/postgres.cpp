@@ -5,8 +5,8 @@
 
 #include "access.hpp"
 #include "common/sql/postgres_connection.hpp"
-#include "data/copy_marks.hpp"
-#include "data/logical_types.hpp"
+#include "core/values/copy_marks.hpp"
+#include "core/values/logical_types.hpp"
 #include "postgres_copy.hpp"
 #include "postgres_values.hpp"
 #include "type_names.hpp"

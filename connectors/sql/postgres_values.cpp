@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "column_fit.hpp"
-#include "data/padded_decimals.hpp"
+#include "core/values/padded_decimals.hpp"
 #include "moldau/connect/decimal.hpp"
 #include "postgres_literals.hpp"
 #include "value_text.hpp"

@@ -4,9 +4,9 @@
 #include <utility>
 
 #include "common/assert.hpp"
-#include "data/copy_marks.hpp"
-#include "data/marked_times.hpp"
-#include "data/wrapped_rows.hpp"
+#include "core/values/copy_marks.hpp"
+#include "core/values/marked_times.hpp"
+#include "core/values/wrapped_rows.hpp"
 #include "type_names.hpp"
 
 namespace moldau::connectors::sql {

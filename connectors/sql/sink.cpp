@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "common/assert.hpp"
-#include "data/opt_in_settings.hpp"
+#include "core/values/opt_in_settings.hpp"
 #include "record_place.hpp"
 
 namespace moldau::connectors::sql {

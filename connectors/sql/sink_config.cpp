@@ -1,8 +1,8 @@
 #include "sink_config.hpp"
 
 #include "access.hpp"
-#include "data/opt_in_settings.hpp"
-#include "data/wrapped_rows.hpp"
+#include "core/values/opt_in_settings.hpp"
+#include "core/values/wrapped_rows.hpp"
 #include "offset_table.hpp"
 
 namespace moldau::connectors::sql {

@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "data/placeholder.hpp"
+#include "core/values/placeholder.hpp"
 #include "database.hpp"
 
 namespace moldau::connectors::sql {

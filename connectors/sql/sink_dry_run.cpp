@@ -4,7 +4,7 @@
 #include <vector>
 
 #include "common/sink_inspection.hpp"
-#include "data/json.hpp"
+#include "core/values/json.hpp"
 #include "value_text.hpp"
 
 namespace moldau::connectors::sql {

@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "common/task_note.hpp"
-#include "data/change_event.hpp"
+#include "core/values/change_event.hpp"
 #include "record_place.hpp"
 #include "target_check.hpp"
 

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "common/name_collisions.hpp"
-#include "data/opt_in_settings.hpp"
+#include "core/values/opt_in_settings.hpp"
 
 namespace moldau::connectors::sql {
 

@@ -6,8 +6,8 @@
 
 #include "access.hpp"
 #include "common/sql/url.hpp"
-#include "data/java_pattern.hpp"
-#include "data/opt_in_settings.hpp"
+#include "core/values/java_pattern.hpp"
+#include "core/values/opt_in_settings.hpp"
 #include "offset_table.hpp"
 
 namespace moldau::connectors::sql {

@@ -5,7 +5,7 @@
 #include <bit>
 #include <charconv>
 
-#include "data/json.hpp"
+#include "core/values/json.hpp"
 #include "moldau/connect/utf8.hpp"
 #include "moldau/streams/windowed_keys.hpp"
 #include "python/binding/bind.hpp"

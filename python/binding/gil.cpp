@@ -6,7 +6,7 @@
 #include <optional>
 #include <utility>
 
-#include "base/assert.hpp"
+#include "core/base/assert.hpp"
 #include "moldau/streams/processor.hpp"
 
 namespace moldau::python {

@@ -5,7 +5,7 @@
 #include <charconv>
 #include <cmath>
 
-#include "data/json.hpp"
+#include "core/values/json.hpp"
 #include "python/binding/json_text.hpp"
 
 namespace moldau::python {

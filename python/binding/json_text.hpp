@@ -4,7 +4,7 @@
 #include <string>
 #include <string_view>
 
-#include "data/json_cursor.hpp"
+#include "core/values/json_cursor.hpp"
 
 /// Works on JSON where it lies, without building values and without Python.
 namespace moldau::python {

@@ -7,7 +7,7 @@
 
 #include "client/runtime.hpp"
 #include "moldau/client/io_thread.hpp"
-#include "rt/loop_thread.hpp"
+#include "core/rt/loop_thread.hpp"
 
 namespace moldau::client {
 

@@ -4,8 +4,8 @@
 #include <cstddef>
 #include <iterator>
 
-#include "rt/spawn.hpp"
-#include "rt/task.hpp"
+#include "core/rt/spawn.hpp"
+#include "core/rt/task.hpp"
 
 namespace moldau::client {
 

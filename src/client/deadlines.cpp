@@ -2,7 +2,7 @@
 
 #include <vector>
 
-#include "rt/spawn.hpp"
+#include "core/rt/spawn.hpp"
 
 namespace moldau::client {
 

@@ -8,8 +8,8 @@
 #include <set>
 
 #include "moldau/core/async.hpp"
-#include "rt/task.hpp"
-#include "rt/world.hpp"
+#include "core/rt/task.hpp"
+#include "core/rt/world.hpp"
 
 namespace moldau::client {
 

@@ -7,7 +7,7 @@
 #include <string_view>
 
 #include "moldau/client/options.hpp"
-#include "rt/world.hpp"
+#include "core/rt/world.hpp"
 
 /// A client without a log function warns of lasting problems on standard error.
 namespace moldau::client {

@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "client/loop_thread.hpp"
-#include "rt/spawn.hpp"
+#include "core/rt/spawn.hpp"
 
 namespace moldau::client {
 namespace {

@@ -4,7 +4,7 @@
 #include <utility>
 #include <vector>
 
-#include "base/nearest.hpp"
+#include "core/base/nearest.hpp"
 
 namespace moldau::client {
 namespace {

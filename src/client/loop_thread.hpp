@@ -5,7 +5,7 @@
 #include <string_view>
 
 #include "moldau/client/options.hpp"
-#include "rt/loop_thread.hpp"
+#include "core/rt/loop_thread.hpp"
 
 namespace moldau::client {
 

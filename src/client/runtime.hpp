@@ -13,9 +13,9 @@
 #include "client/loop_thread.hpp"
 #include "moldau/client/options.hpp"
 #include "moldau/core/async.hpp"
-#include "rt/spawn.hpp"
-#include "rt/task.hpp"
-#include "rt/world.hpp"
+#include "core/rt/spawn.hpp"
+#include "core/rt/task.hpp"
+#include "core/rt/world.hpp"
 
 namespace moldau::client {
 

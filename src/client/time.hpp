@@ -5,7 +5,7 @@
 #include <cstdint>
 
 #include "moldau/core/async_state.hpp"
-#include "rt/world.hpp"
+#include "core/rt/world.hpp"
 
 /// Times that callers give, of any length, as ones that can be reckoned with.
 namespace moldau::client {

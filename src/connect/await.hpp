@@ -4,9 +4,9 @@
 #include <utility>
 
 #include "moldau/core/async.hpp"
-#include "rt/completion.hpp"
-#include "rt/task.hpp"
-#include "rt/world.hpp"
+#include "core/rt/completion.hpp"
+#include "core/rt/task.hpp"
+#include "core/rt/world.hpp"
 
 namespace moldau::connect {
 

@@ -2,7 +2,7 @@
 
 #include <vector>
 
-#include "base/traffic_observer.hpp"
+#include "core/base/traffic_observer.hpp"
 #include "moldau/client/options.hpp"
 
 /// The connections and bytes of the Kafka clients that workers of this process have made. Any thread may call these.

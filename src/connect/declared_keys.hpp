@@ -7,7 +7,7 @@
 #include <string>
 #include <string_view>
 
-#include "data/opt_in_settings.hpp"
+#include "core/values/opt_in_settings.hpp"
 
 /// The names that a connector's configuration may have. The worker and `moldau apply` warn of all others.
 namespace moldau::connect {

@@ -10,8 +10,8 @@
 #include <utility>
 #include <vector>
 
-#include "data/opt_in_settings.hpp"
-#include "data/placeholder.hpp"
+#include "core/values/opt_in_settings.hpp"
+#include "core/values/placeholder.hpp"
 
 namespace moldau::connect {
 namespace {

@@ -2,7 +2,7 @@
 
 #include <string>
 
-#include "base/log.hpp"
+#include "core/base/log.hpp"
 #include "moldau/client/options.hpp"
 
 namespace moldau::connect {

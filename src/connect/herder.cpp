@@ -12,8 +12,8 @@
 #include "connect/tasks/exactly_once.hpp"
 #include "connect/tasks/topic_ids.hpp"
 #include "connect/views/view_task.hpp"
-#include "data/backoff.hpp"
-#include "data/opt_in_settings.hpp"
+#include "core/values/backoff.hpp"
+#include "core/values/opt_in_settings.hpp"
 
 namespace moldau::connect {
 namespace {

@@ -17,9 +17,9 @@
 #include "connect/tasks/sink.hpp"
 #include "connect/tasks/source.hpp"
 #include "connect/worker_config.hpp"
-#include "rt/event.hpp"
-#include "rt/spawn.hpp"
-#include "rt/world.hpp"
+#include "core/rt/event.hpp"
+#include "core/rt/spawn.hpp"
+#include "core/rt/world.hpp"
 
 namespace moldau::connect {
 

@@ -5,7 +5,7 @@
 #include <utility>
 #include <vector>
 
-#include "data/percent_encoding.hpp"
+#include "core/values/percent_encoding.hpp"
 #include "moldau/connect/utf8.hpp"
 
 namespace moldau::connect {

@@ -13,7 +13,7 @@
 #include "connect/tasks/chain.hpp"
 #include "connect/tasks/errors.hpp"
 #include "connect/tasks/status.hpp"
-#include "data/json.hpp"
+#include "core/values/json.hpp"
 #include "moldau/connect/utf8.hpp"
 
 namespace moldau::connect {

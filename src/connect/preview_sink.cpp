@@ -15,8 +15,8 @@
 #include "connect/sink_inspector.hpp"
 #include "connect/tasks/sink_pipeline.hpp"
 #include "connect/tasks/topic_rules.hpp"
-#include "data/json.hpp"
-#include "data/logical_types.hpp"
+#include "core/values/json.hpp"
+#include "core/values/logical_types.hpp"
 
 namespace moldau::connect {
 namespace {

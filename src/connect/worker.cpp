@@ -6,11 +6,11 @@
 #include <set>
 #include <utility>
 
-#include "config/property_parser.hpp"
+#include "core/config/property_parser.hpp"
 #include "connect/await.hpp"
 #include "connect/rest/answers.hpp"
 #include "connect/stores/file_offsets.hpp"
-#include "security/audit/http_events.hpp"
+#include "core/security/audit/http_events.hpp"
 
 namespace moldau::connect {
 namespace {

@@ -12,8 +12,8 @@
 #include "connect/rest/api.hpp"
 #include "connect/rest/cluster_link.hpp"
 #include "connect/rest/security.hpp"
-#include "http/server.hpp"
-#include "security/audit/log.hpp"
+#include "core/http/server.hpp"
+#include "core/security/audit/log.hpp"
 
 namespace moldau::connect {
 

@@ -12,8 +12,8 @@
 #include "connect/edition.hpp"
 #include "connect/tasks/environment.hpp"
 #include "connect/worker_keys.hpp"
-#include "security/sasl/client_settings.hpp"
-#include "security/tls/settings.hpp"
+#include "core/security/sasl/client_settings.hpp"
+#include "core/security/tls/settings.hpp"
 
 namespace moldau::connect {
 namespace {

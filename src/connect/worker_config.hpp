@@ -7,7 +7,7 @@
 #include <utility>
 #include <vector>
 
-#include "base/log.hpp"
+#include "core/base/log.hpp"
 #include "moldau/client/admin.hpp"
 #include "moldau/client/consumer.hpp"
 #include "moldau/client/io_thread.hpp"

@@ -5,7 +5,7 @@
 
 #include <memory>
 
-#include "base/assert.hpp"
+#include "core/base/assert.hpp"
 
 namespace moldau::testing {
 namespace {

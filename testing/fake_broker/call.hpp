@@ -8,13 +8,13 @@
 #include <string_view>
 #include <utility>
 
-#include "bytes/endian.hpp"
+#include "core/bytes/endian.hpp"
 #include "moldau/core/bytes.hpp"
-#include "rt/world.hpp"
+#include "core/rt/world.hpp"
 #include "testing/fake_broker/cluster.hpp"
-#include "wire/protocol/api_keys.hpp"
-#include "wire/reader.hpp"
-#include "wire/writer.hpp"
+#include "core/wire/protocol/api_keys.hpp"
+#include "core/wire/reader.hpp"
+#include "core/wire/writer.hpp"
 
 namespace moldau::testing::fake {
 

@@ -5,8 +5,8 @@
 #include <algorithm>
 #include <charconv>
 
-#include "base/topic_name.hpp"
-#include "bytes/endian.hpp"
+#include "core/base/topic_name.hpp"
+#include "core/bytes/endian.hpp"
 
 namespace moldau::testing::fake {
 namespace {

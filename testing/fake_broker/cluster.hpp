@@ -11,9 +11,9 @@
 #include <vector>
 
 #include "moldau/testing/fake_broker.hpp"
-#include "rt/event.hpp"
-#include "rt/transport.hpp"
-#include "rt/world.hpp"
+#include "core/rt/event.hpp"
+#include "core/rt/transport.hpp"
+#include "core/rt/world.hpp"
 #include "testing/fake_broker/fault_book.hpp"
 #include "testing/fake_broker/fetch_sessions.hpp"
 #include "testing/fake_broker/group.hpp"

@@ -11,7 +11,7 @@
 #include "moldau/core/errc.hpp"
 #include "moldau/core/ids.hpp"
 #include "moldau/core/topic_partition.hpp"
-#include "rt/world.hpp"
+#include "core/rt/world.hpp"
 
 namespace moldau::testing::fake {
 

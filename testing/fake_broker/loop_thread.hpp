@@ -2,7 +2,7 @@
 
 #include <memory>
 
-#include "rt/loop_thread.hpp"
+#include "core/rt/loop_thread.hpp"
 
 namespace moldau::testing::fake {
 

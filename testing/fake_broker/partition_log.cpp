@@ -5,11 +5,11 @@
 #include <optional>
 #include <string>
 
-#include "base/assert.hpp"
-#include "wire/batch_builder.hpp"
-#include "wire/record_batch.hpp"
-#include "wire/record_control.hpp"
-#include "wire/record_reader.hpp"
+#include "core/base/assert.hpp"
+#include "core/wire/batch_builder.hpp"
+#include "core/wire/record_batch.hpp"
+#include "core/wire/record_control.hpp"
+#include "core/wire/record_reader.hpp"
 
 namespace moldau::testing::fake {
 namespace {

@@ -10,7 +10,7 @@
 #include "moldau/core/ids.hpp"
 #include "moldau/core/result.hpp"
 #include "moldau/testing/fake_broker.hpp"
-#include "wire/compression.hpp"
+#include "core/wire/compression.hpp"
 
 namespace moldau::testing::fake {
 

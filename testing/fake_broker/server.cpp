@@ -5,9 +5,9 @@
 #include <algorithm>
 #include <utility>
 
-#include "bytes/endian.hpp"
+#include "core/bytes/endian.hpp"
 #include "testing/fake_broker/apis.hpp"
-#include "wire/protocol/request_header.hpp"
+#include "core/wire/protocol/request_header.hpp"
 
 namespace moldau::testing::fake {
 namespace {

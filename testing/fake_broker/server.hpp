@@ -3,7 +3,7 @@
 #include <memory>
 
 #include "moldau/core/result.hpp"
-#include "rt/task.hpp"
+#include "core/rt/task.hpp"
 #include "testing/fake_broker/cluster.hpp"
 
 namespace moldau::testing::fake {

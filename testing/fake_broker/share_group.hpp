@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "moldau/core/topic_partition.hpp"
-#include "rt/world.hpp"
+#include "core/rt/world.hpp"
 
 namespace moldau::testing::fake {
 

@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "moldau/core/result.hpp"
-#include "rt/host_disks.hpp"
+#include "core/rt/host_disks.hpp"
 #include "testing/sim/disk_image.hpp"
 #include "testing/sim/options.hpp"
 #include "testing/sim/scheduler.hpp"

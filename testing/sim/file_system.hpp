@@ -5,7 +5,7 @@
 #include <set>
 #include <string>
 
-#include "rt/file.hpp"
+#include "core/rt/file.hpp"
 #include "testing/sim/disk.hpp"
 
 namespace moldau::testing::sim {

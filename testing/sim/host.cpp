@@ -1,6 +1,6 @@
 #include "testing/sim/host.hpp"
 
-#include "rt/spawn.hpp"
+#include "core/rt/spawn.hpp"
 #include "testing/sim/process.hpp"
 
 namespace moldau::testing::sim {

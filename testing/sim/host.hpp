@@ -7,8 +7,8 @@
 #include <string>
 #include <vector>
 
-#include "rt/task.hpp"
-#include "rt/world.hpp"
+#include "core/rt/task.hpp"
+#include "core/rt/world.hpp"
 #include "testing/sim/disk.hpp"
 #include "testing/sim/paths.hpp"
 

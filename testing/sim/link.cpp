@@ -4,7 +4,7 @@
 
 #include <utility>
 
-#include "bytes/crc32c.hpp"
+#include "core/bytes/crc32c.hpp"
 #include "testing/sim/simulated_file.hpp"
 
 namespace moldau::testing::sim {

@@ -6,8 +6,8 @@
 #include <optional>
 #include <vector>
 
-#include "rt/transport.hpp"
-#include "rt/world.hpp"
+#include "core/rt/transport.hpp"
+#include "core/rt/world.hpp"
 #include "testing/sim/byte_queue.hpp"
 #include "testing/sim/options.hpp"
 #include "testing/sim/paths.hpp"

@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "base/log.hpp"
+#include "core/base/log.hpp"
 #include "testing/sim/scheduler.hpp"
 
 namespace moldau::testing::sim {

@@ -9,7 +9,7 @@
 #include <string_view>
 #include <vector>
 
-#include "rt/transport.hpp"
+#include "core/rt/transport.hpp"
 #include "testing/sim/link.hpp"
 #include "testing/sim/options.hpp"
 #include "testing/sim/paths.hpp"

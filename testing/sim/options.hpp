@@ -3,7 +3,7 @@
 #include <chrono>
 #include <cstdint>
 
-#include "base/log.hpp"
+#include "core/base/log.hpp"
 #include "testing/sim/random.hpp"
 
 namespace moldau::testing::sim {

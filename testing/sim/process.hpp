@@ -6,9 +6,9 @@
 #include <memory>
 #include <vector>
 
-#include "rt/host_disks.hpp"
-#include "rt/reserved_world.hpp"
-#include "rt/world.hpp"
+#include "core/rt/host_disks.hpp"
+#include "core/rt/reserved_world.hpp"
+#include "core/rt/world.hpp"
 #include "testing/sim/file_system.hpp"
 #include "testing/sim/log_book.hpp"
 #include "testing/sim/network.hpp"

@@ -5,8 +5,8 @@
 #include <list>
 #include <vector>
 
-#include "rt/event.hpp"
-#include "rt/spawn.hpp"
+#include "core/rt/event.hpp"
+#include "core/rt/spawn.hpp"
 #include "testing/sim/seeds.hpp"
 #include "testing/sim/simulator.hpp"
 

@@ -4,7 +4,7 @@
 #include <bit>
 #include <cstdint>
 
-#include "rt/world.hpp"
+#include "core/rt/world.hpp"
 
 namespace moldau::testing::sim {
 

@@ -2,7 +2,7 @@
 
 #include <optional>
 
-#include "bytes/crc32c.hpp"
+#include "core/bytes/crc32c.hpp"
 
 namespace moldau::testing::sim {
 

@@ -9,8 +9,8 @@
 #include <vector>
 
 #include "moldau/core/bytes.hpp"
-#include "rt/spawn.hpp"
-#include "rt/world.hpp"
+#include "core/rt/spawn.hpp"
+#include "core/rt/world.hpp"
 #include "testing/sim/random.hpp"
 
 namespace moldau::testing::sim {

@@ -6,10 +6,10 @@
 #include <utility>
 #include <vector>
 
-#include "rt/cache_hints.hpp"
-#include "rt/failure_latch.hpp"
-#include "rt/file.hpp"
-#include "rt/file_system_sync.hpp"
+#include "core/rt/cache_hints.hpp"
+#include "core/rt/failure_latch.hpp"
+#include "core/rt/file.hpp"
+#include "core/rt/file_system_sync.hpp"
 #include "testing/sim/disk.hpp"
 
 namespace moldau::testing::sim {

@@ -11,8 +11,8 @@
 #include <type_traits>
 #include <vector>
 
-#include "rt/spawn.hpp"
-#include "rt/task.hpp"
+#include "core/rt/spawn.hpp"
+#include "core/rt/task.hpp"
 #include "testing/sim/host.hpp"
 #include "testing/sim/log_book.hpp"
 #include "testing/sim/network.hpp"

@@ -2,7 +2,7 @@
 
 #include <memory>
 
-#include "rt/transport.hpp"
+#include "core/rt/transport.hpp"
 #include "testing/sim/link.hpp"
 #include "testing/sim/network.hpp"
 

@@ -16,7 +16,7 @@ from testbed.node import Node
 from testbed.waiting import wait_until
 
 # What Apache Kafka has left of a partition; its last batch is a transaction's marker.
-KAFKA = Path(__file__).resolve().parents[2] / "src" / "storage" / "tests" / "data" / "kafka_clean" / "plain-0"
+KAFKA = Path(__file__).resolve().parents[2] / "src/server/storage" / "tests" / "data" / "kafka_clean" / "plain-0"
 
 
 class Consume(WithFolder):

@@ -5,7 +5,7 @@ from testbed.cases import WithBroker, WithFolder
 from testbed.tool import run
 
 # A log directory that Apache Kafka has left: in plain-0 producer 0 is idempotent, and producer 1 transactional.
-KAFKA = Path(__file__).resolve().parents[2] / "src" / "storage" / "tests" / "data" / "kafka_clean"
+KAFKA = Path(__file__).resolve().parents[2] / "src/server/storage" / "tests" / "data" / "kafka_clean"
 
 
 class Dumping:

@@ -3,7 +3,7 @@
 #include <string>
 #include <vector>
 
-#include "bytes/endian.hpp"
+#include "core/bytes/endian.hpp"
 #include "testing/sim/random.hpp"
 #include "tests/client/memory_watch.hpp"
 #include "tests/client/playground.hpp"

@@ -3,7 +3,7 @@
 #include <set>
 #include <string>
 
-#include "bytes/endian.hpp"
+#include "core/bytes/endian.hpp"
 #include "tests/client/playground.hpp"
 
 /// What clients do when a broker asks for a pause (KIP-219), or takes nothing for long (KIP-794).

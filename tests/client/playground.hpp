@@ -10,7 +10,7 @@
 #include "moldau/client/consumer.hpp"
 #include "moldau/client/producer.hpp"
 #include "moldau/testing/fake_broker.hpp"
-#include "rt/task.hpp"
+#include "core/rt/task.hpp"
 #include "testing/sim/simulator.hpp"
 
 namespace moldau::client {

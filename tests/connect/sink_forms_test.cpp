@@ -8,7 +8,7 @@
 #include <sstream>
 
 #include "connect/plain_trace.hpp"
-#include "data/json.hpp"
+#include "core/values/json.hpp"
 #include "worker_fixture.hpp"
 
 namespace moldau::connect::testing {

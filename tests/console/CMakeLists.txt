@@ -1,4 +1,4 @@
-# The console's pages in Debian's Chromium, against the optimised program. src/console/tests covers the server.
+# The console's pages in Debian's Chromium, against the optimised program. src/admin/console/tests covers the server.
 if(MOLDAU_SANITIZE)
   return()
 endif()

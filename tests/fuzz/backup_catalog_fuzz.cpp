@@ -3,9 +3,9 @@
 
 #include <string>
 
-#include "backup/catalog.hpp"
-#include "backup/restore_groups.hpp"
-#include "bytes/crc32c.hpp"
+#include "admin/backup/catalog.hpp"
+#include "admin/backup/restore_groups.hpp"
+#include "core/bytes/crc32c.hpp"
 #include "fuzz.hpp"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {

@@ -4,7 +4,7 @@
 #include <string>
 #include <string_view>
 
-#include "base/assert.hpp"
+#include "core/base/assert.hpp"
 #include "cdc_mysql/binary_json.hpp"
 #include "cdc_mysql/cells.hpp"
 #include "cdc_mysql/compression.hpp"

@@ -3,13 +3,13 @@
 
 #include <string>
 
-#include "bytes/crc32c.hpp"
+#include "core/bytes/crc32c.hpp"
 #include "fuzz.hpp"
-#include "storage/checkpoint_file.hpp"
-#include "storage/epoch_cache.hpp"
-#include "storage/file_names.hpp"
-#include "storage/meta_properties.hpp"
-#include "storage/producer_state.hpp"
+#include "server/storage/checkpoint_file.hpp"
+#include "server/storage/epoch_cache.hpp"
+#include "server/storage/file_names.hpp"
+#include "server/storage/meta_properties.hpp"
+#include "server/storage/producer_state.hpp"
 
 namespace {
 

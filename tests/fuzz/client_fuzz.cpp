@@ -4,7 +4,7 @@
 #include <algorithm>
 #include <array>
 
-#include "bytes/endian.hpp"
+#include "core/bytes/endian.hpp"
 #include "tests/client/playground.hpp"
 #include "tests/fuzz/fuzz.hpp"
 

@@ -3,13 +3,13 @@
 #include <algorithm>
 #include <string_view>
 
-#include "base/assert.hpp"
+#include "core/base/assert.hpp"
 #include "connect/converters/json_converter.hpp"
 #include "connect/data/date_format.hpp"
 #include "connect/data/guess.hpp"
 #include "connect/stores/offsets.hpp"
-#include "data/json.hpp"
-#include "data/numbers.hpp"
+#include "core/values/json.hpp"
+#include "core/values/numbers.hpp"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* bytes, std::size_t size) {
   using namespace moldau;           // NOLINT(google-build-using-namespace)

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <string_view>
 
-#include "base/assert.hpp"
+#include "core/base/assert.hpp"
 #include "common/text/csv_reader.hpp"
 #include "moldau/connect/utf8.hpp"
 

@@ -4,10 +4,10 @@
 #include <string>
 #include <string_view>
 
-#include "base/assert.hpp"
-#include "data/base64.hpp"
-#include "data/java_pattern.hpp"
-#include "data/json.hpp"
+#include "core/base/assert.hpp"
+#include "core/values/base64.hpp"
+#include "core/values/java_pattern.hpp"
+#include "core/values/json.hpp"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* bytes, std::size_t size) {
   using namespace moldau;  // NOLINT(google-build-using-namespace)

@@ -9,14 +9,14 @@
 #include <utility>
 #include <vector>
 
-#include "broker/connection.hpp"
-#include "bytes/endian.hpp"
+#include "server/broker/connection.hpp"
+#include "core/bytes/endian.hpp"
 #include "fuzz.hpp"
-#include "peer/frame_reader.hpp"
+#include "core/peer/frame_reader.hpp"
 #include "testing/sim/simulator.hpp"
-#include "wire/protocol/api_keys.hpp"
-#include "wire/protocol/request_header.hpp"
-#include "wire/reader.hpp"
+#include "core/wire/protocol/api_keys.hpp"
+#include "core/wire/protocol/request_header.hpp"
+#include "core/wire/reader.hpp"
 
 namespace {
 

@@ -9,10 +9,10 @@
 #include <string_view>
 #include <vector>
 
-#include "base/assert.hpp"
-#include "bytes/endian.hpp"
+#include "core/base/assert.hpp"
+#include "core/bytes/endian.hpp"
 #include "moldau/core/bytes.hpp"
-#include "wire/record_batch.hpp"
+#include "core/wire/record_batch.hpp"
 
 /// What the fuzz targets share. They check with MOLDAU_ASSERT, as the libraries do.
 namespace moldau::fuzz {

@@ -10,10 +10,10 @@
 #include <utility>
 #include <vector>
 
-#include "coord/group_coordinator.hpp"
+#include "server/coord/group_coordinator.hpp"
 #include "fuzz.hpp"
-#include "metadata/image.hpp"
-#include "wire/protocol/streams_group_heartbeat_request.hpp"
+#include "server/metadata/image.hpp"
+#include "core/wire/protocol/streams_group_heartbeat_request.hpp"
 
 namespace {
 

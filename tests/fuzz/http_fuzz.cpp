@@ -6,8 +6,8 @@
 #include <vector>
 
 #include "fuzz.hpp"
-#include "http/codec.hpp"
-#include "http/target.hpp"
+#include "core/http/codec.hpp"
+#include "core/http/target.hpp"
 
 namespace {
 

@@ -4,13 +4,13 @@
 #include <cstring>
 #include <limits>
 
-#include "bytes/crc32c.hpp"
-#include "bytes/endian.hpp"
+#include "core/bytes/crc32c.hpp"
+#include "core/bytes/endian.hpp"
 #include "fuzz.hpp"
-#include "storage/journal/format.hpp"
-#include "storage/offset_index.hpp"
-#include "storage/time_index.hpp"
-#include "storage/txn_index.hpp"
+#include "server/storage/journal/format.hpp"
+#include "server/storage/offset_index.hpp"
+#include "server/storage/time_index.hpp"
+#include "server/storage/txn_index.hpp"
 
 namespace {
 

@@ -2,7 +2,7 @@
 
 #include <string_view>
 
-#include "broker/authentication/kerberos_rules.hpp"
+#include "server/broker/authentication/kerberos_rules.hpp"
 #include "fuzz.hpp"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {

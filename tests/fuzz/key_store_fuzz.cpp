@@ -4,10 +4,10 @@
 #include <cstdint>
 #include <string_view>
 
-#include "base/assert.hpp"
-#include "security/tls/certificate.hpp"
-#include "security/tls/jks.hpp"
-#include "security/tls/key_store.hpp"
+#include "core/base/assert.hpp"
+#include "core/security/tls/certificate.hpp"
+#include "core/security/tls/jks.hpp"
+#include "core/security/tls/key_store.hpp"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   namespace tls = moldau::security::tls;

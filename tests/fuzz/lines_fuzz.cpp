@@ -4,9 +4,9 @@
 
 #include "../../connectors/file/file_position.hpp"
 #include "../../connectors/file/rotated_name.hpp"
-#include "base/assert.hpp"
+#include "core/base/assert.hpp"
 #include "common/text/line_splitter.hpp"
-#include "data/json.hpp"
+#include "core/values/json.hpp"
 #include "moldau/connect/utf8.hpp"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* bytes, std::size_t size) {

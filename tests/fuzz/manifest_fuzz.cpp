@@ -1,9 +1,9 @@
 // The manifests of tiered storage: the chunks of an accepted one cover its segment in order, and it survives a round
 // trip.
 
-#include "bytes/crc32c.hpp"
+#include "core/bytes/crc32c.hpp"
 #include "fuzz.hpp"
-#include "tiering/manifest.hpp"
+#include "server/tiering/manifest.hpp"
 
 namespace {
 

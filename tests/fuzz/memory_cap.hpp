@@ -6,7 +6,7 @@
 #include <cstdio>
 #include <cstdlib>
 
-#include "base/assert.hpp"
+#include "core/base/assert.hpp"
 
 // The address sanitizer defines these. They are null in other builds.
 extern "C" {

@@ -5,9 +5,9 @@
 #include <string>
 
 #include "fuzz.hpp"
-#include "wire/metadata/record_types.hpp"
-#include "wire/protocol/api_keys.hpp"
-#include "wire/storage/record_types.hpp"
+#include "core/wire/metadata/record_types.hpp"
+#include "core/wire/protocol/api_keys.hpp"
+#include "core/wire/storage/record_types.hpp"
 #include "wire_roundtrip/roundtrip.hpp"
 
 namespace {

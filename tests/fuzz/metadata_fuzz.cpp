@@ -7,14 +7,14 @@
 #include <vector>
 
 #include "fuzz.hpp"
-#include "metadata/changes.hpp"
-#include "metadata/format.hpp"
-#include "metadata/loader.hpp"
-#include "metadata/records.hpp"
-#include "metadata/snapshots.hpp"
-#include "raft/batches.hpp"
-#include "wire/metadata/abort_transaction_record.hpp"
-#include "wire/metadata/feature_level_record.hpp"
+#include "server/metadata/changes.hpp"
+#include "server/metadata/format.hpp"
+#include "server/metadata/loader.hpp"
+#include "server/metadata/records.hpp"
+#include "server/metadata/snapshots.hpp"
+#include "server/raft/batches.hpp"
+#include "core/wire/metadata/abort_transaction_record.hpp"
+#include "core/wire/metadata/feature_level_record.hpp"
 
 namespace {
 

@@ -2,7 +2,7 @@
 
 #include <string_view>
 
-#include "base/assert.hpp"
+#include "core/base/assert.hpp"
 #include "connectors/mqtt/packets.hpp"
 #include "moldau/connect/utf8.hpp"
 

@@ -5,7 +5,7 @@
 #include <string_view>
 #include <vector>
 
-#include "base/assert.hpp"
+#include "core/base/assert.hpp"
 #include "cdc/postgres/postgres_text.hpp"
 #include "cdc/transforms/json_structure.hpp"
 

@@ -5,10 +5,10 @@
 #include <cstdint>
 #include <string_view>
 
-#include "base/assert.hpp"
-#include "config/broker_config.hpp"
-#include "config/topic_config.hpp"
-#include "config/topic_rules.hpp"
+#include "core/base/assert.hpp"
+#include "core/config/broker_config.hpp"
+#include "core/config/topic_config.hpp"
+#include "core/config/topic_rules.hpp"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   const std::string_view text(reinterpret_cast<const char*>(data), size);

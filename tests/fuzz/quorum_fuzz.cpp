@@ -6,12 +6,12 @@
 #include <vector>
 
 #include "fuzz.hpp"
-#include "metadata/format.hpp"
-#include "raft/control_state.hpp"
-#include "raft/quorum_state.hpp"
-#include "raft/snapshot.hpp"
-#include "raft/voters.hpp"
-#include "wire/protocol/voters_record.hpp"
+#include "server/metadata/format.hpp"
+#include "server/raft/control_state.hpp"
+#include "server/raft/quorum_state.hpp"
+#include "server/raft/snapshot.hpp"
+#include "server/raft/voters.hpp"
+#include "core/wire/protocol/voters_record.hpp"
 
 namespace {
 

@@ -6,10 +6,10 @@
 #include <cstdlib>
 #include <vector>
 
-#include "wire/record_batch.hpp"
-#include "wire/record_reader.hpp"
-#include "wire/record_search.hpp"
-#include "wire/record_validation.hpp"
+#include "core/wire/record_batch.hpp"
+#include "core/wire/record_reader.hpp"
+#include "core/wire/record_search.hpp"
+#include "core/wire/record_validation.hpp"
 
 namespace {
 

@@ -6,8 +6,8 @@
 #include <string_view>
 #include <vector>
 
-#include "base/assert.hpp"
-#include "registry/api.hpp"
+#include "core/base/assert.hpp"
+#include "server/registry/api.hpp"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* bytes, std::size_t size) {
   using namespace moldau;  // NOLINT(google-build-using-namespace)

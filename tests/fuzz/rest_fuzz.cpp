@@ -4,11 +4,11 @@
 #include <cstdint>
 #include <string>
 
-#include "base/assert.hpp"
-#include "data/json.hpp"
-#include "rest/json_syntax.hpp"
-#include "rest/requests.hpp"
-#include "rest/responses.hpp"
+#include "core/base/assert.hpp"
+#include "core/values/json.hpp"
+#include "server/http_produce/json_syntax.hpp"
+#include "server/http_produce/requests.hpp"
+#include "server/http_produce/responses.hpp"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* bytes, std::size_t size) {
   using namespace moldau;  // NOLINT(google-build-using-namespace)

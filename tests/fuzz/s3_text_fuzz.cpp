@@ -6,7 +6,7 @@
 #include <string_view>
 #include <vector>
 
-#include "base/assert.hpp"
+#include "core/base/assert.hpp"
 #include "connectors/s3/object_names.hpp"
 #include "connectors/s3/path_times.hpp"
 #include "connectors/s3/text_decoders.hpp"

@@ -4,15 +4,15 @@
 #include <string>
 #include <string_view>
 
-#include "broker/authentication/principal_mapper.hpp"
+#include "server/broker/authentication/principal_mapper.hpp"
 #include "fuzz.hpp"
-#include "security/oauth/jwt.hpp"
-#include "security/oauth/key_set.hpp"
-#include "security/oauth/token_source.hpp"
-#include "security/oauth/url.hpp"
-#include "security/sasl/client_settings.hpp"
-#include "security/sasl/jaas.hpp"
-#include "security/sasl/messages.hpp"
+#include "core/security/oauth/jwt.hpp"
+#include "core/security/oauth/key_set.hpp"
+#include "core/security/oauth/token_source.hpp"
+#include "core/security/oauth/url.hpp"
+#include "core/security/sasl/client_settings.hpp"
+#include "core/security/sasl/jaas.hpp"
+#include "core/security/sasl/messages.hpp"
 
 namespace {
 

@@ -1,7 +1,7 @@
 // Schema ids in produced records: any key, value and header gives an id or none, and any batch gives bounded uses or an
 // error. The input is a key, a value and a header, each with two bytes of length, and then a batch.
 
-#include "broker/schema_ids.hpp"
+#include "server/broker/schema_ids.hpp"
 #include "fuzz.hpp"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {

@@ -9,10 +9,10 @@
 #include <string>
 #include <string_view>
 
-#include "base/assert.hpp"
+#include "core/base/assert.hpp"
 #include "memory_cap.hpp"
-#include "schema/formats/parsed_schema.hpp"
-#include "schema/limits.hpp"
+#include "core/schema/formats/parsed_schema.hpp"
+#include "core/schema/limits.hpp"
 
 namespace moldau::schema {
 namespace {

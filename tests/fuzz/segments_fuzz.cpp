@@ -10,13 +10,13 @@
 #include <vector>
 
 #include "fuzz.hpp"
-#include "storage/file_names.hpp"
-#include "storage/log.hpp"
-#include "storage/sync_group.hpp"
-#include "storage/tail_cache.hpp"
+#include "server/storage/file_names.hpp"
+#include "server/storage/log.hpp"
+#include "server/storage/sync_group.hpp"
+#include "server/storage/tail_cache.hpp"
 #include "testing/sim/simulator.hpp"
-#include "wire/batch_builder.hpp"
-#include "wire/record_search.hpp"
+#include "core/wire/batch_builder.hpp"
+#include "core/wire/record_search.hpp"
 
 namespace {
 

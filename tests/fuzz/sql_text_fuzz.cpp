@@ -4,7 +4,7 @@
 #include <string>
 #include <string_view>
 
-#include "base/assert.hpp"
+#include "core/base/assert.hpp"
 #include "connectors/common/sql/url.hpp"
 #include "connectors/sql/column_fit.hpp"
 #include "connectors/sql/postgres_values.hpp"

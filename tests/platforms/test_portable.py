@@ -154,7 +154,7 @@ class OldestGlibc(unittest.TestCase):
             "listeners": f"{listeners},CONTROLLER://127.0.0.1:{controller}", "advertised.listeners": listeners,
             "listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,SSL:SSL,CONTROLLER:PLAINTEXT",
             "ssl.keystore.type": "PEM", "ssl.keystore.location": self.identity.pem}, (plain, controller)))
-        shutil.copy(ROOT / "src/security/tests/stores/rc2.p12", self.root / "tmp")
+        shutil.copy(ROOT / "src/core/security/tests/stores/rc2.p12", self.root / "tmp")
         (self.root / "tmp/client.properties").write_text(
             "security.protocol=SSL\nssl.keystore.location=/tmp/rc2.p12\nssl.keystore.password=store-secret\n")
         self.check_trust(lambda **environment: roots.run_in(

@@ -6,13 +6,13 @@
 #include <string>
 #include <vector>
 
-#include "data/json.hpp"
-#include "http/router.hpp"
-#include "http/target.hpp"
-#include "registry/api.hpp"
-#include "registry/rights.hpp"
+#include "core/values/json.hpp"
+#include "core/http/router.hpp"
+#include "core/http/target.hpp"
+#include "server/registry/api.hpp"
+#include "server/registry/rights.hpp"
 #include "samples.hpp"
-#include "schema/definitions.hpp"
+#include "core/schema/definitions.hpp"
 
 namespace moldau::registry_tests {
 

@@ -3,7 +3,7 @@
 #include <fmt/format.h>
 
 #include "api_fixture.hpp"
-#include "registry/registrations.hpp"
+#include "server/registry/registrations.hpp"
 
 namespace moldau::registry_tests {
 namespace {

@@ -4,7 +4,7 @@
 #include <google/protobuf/descriptor.pb.h>
 #include <google/protobuf/wrappers.pb.h>
 
-#include "data/json.hpp"
+#include "core/values/json.hpp"
 #include "moldau/schema/avro_serde.hpp"
 #include "moldau/schema/protobuf_serde.hpp"
 #include "moldau/streams_testing/topology_driver.hpp"

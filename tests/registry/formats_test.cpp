@@ -1,9 +1,9 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
-#include "data/json.hpp"
+#include "core/values/json.hpp"
 #include "samples.hpp"
-#include "schema/limits.hpp"
+#include "core/schema/limits.hpp"
 
 namespace moldau::registry_tests {
 namespace {

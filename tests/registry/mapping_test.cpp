@@ -2,7 +2,7 @@
 
 #include <limits>
 
-#include "data/json.hpp"
+#include "core/values/json.hpp"
 #include "moldau/connect/decimal.hpp"
 #include "samples.hpp"
 

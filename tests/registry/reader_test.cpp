@@ -1,9 +1,9 @@
 #include "connect/converters/auto_converter.hpp"
-#include "data/json.hpp"
+#include "core/values/json.hpp"
 #include "moldau/client/typed.hpp"
 #include "moldau/schema/avro_serde.hpp"
 #include "moldau/schema/framing.hpp"
-#include "records/column_reader.hpp"
+#include "sql/records/column_reader.hpp"
 #include "served_registry.hpp"
 
 namespace moldau::registry_tests {

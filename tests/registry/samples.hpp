@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "schema/formats/parsed_schema.hpp"
+#include "core/schema/formats/parsed_schema.hpp"
 
 namespace moldau::registry_tests {
 

@@ -5,7 +5,7 @@
 
 #include <chrono>
 
-#include "data/json.hpp"
+#include "core/values/json.hpp"
 #include "moldau/schema/avro_serde.hpp"
 #include "moldau/schema/protobuf_serde.hpp"
 #include "moldau/streams_testing/topology_driver.hpp"

@@ -3,11 +3,11 @@
 #include <future>
 
 #include "connect/converters/registry_converter.hpp"
-#include "http/client.hpp"
+#include "core/http/client.hpp"
 #include "moldau/client/io_thread.hpp"
 #include "moldau/testing/fake_broker.hpp"
-#include "registry/service.hpp"
-#include "rt/loop_thread.hpp"
+#include "server/registry/service.hpp"
+#include "core/rt/loop_thread.hpp"
 #include "samples.hpp"
 
 namespace moldau::registry_tests {

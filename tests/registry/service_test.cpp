@@ -1,17 +1,17 @@
 // Three registries on one topic in the simulator, while the brokers lose requests and responses.
 
-#include "registry/service.hpp"
+#include "server/registry/service.hpp"
 
 #include <fmt/format.h>
 
 #include <map>
 #include <set>
 
-#include "data/json.hpp"
-#include "http/client.hpp"
+#include "core/values/json.hpp"
+#include "core/http/client.hpp"
 #include "moldau/testing/fake_broker.hpp"
 #include "samples.hpp"
-#include "schema/definitions.hpp"
+#include "core/schema/definitions.hpp"
 #include "testing/sim/simulator.hpp"
 
 namespace moldau::registry_tests {

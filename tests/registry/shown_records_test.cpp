@@ -4,7 +4,7 @@
 #include <map>
 
 #include "samples.hpp"
-#include "schema/formats/variants.hpp"
+#include "core/schema/formats/variants.hpp"
 #include "value_generator.hpp"
 
 namespace moldau::registry_tests {

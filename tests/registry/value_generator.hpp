@@ -9,7 +9,7 @@
 #include <string>
 #include <vector>
 
-#include "data/java_text.hpp"
+#include "core/values/java_text.hpp"
 #include "moldau/connect/decimal.hpp"
 #include "moldau/connect/transform.hpp"
 

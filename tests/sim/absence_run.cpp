@@ -13,10 +13,10 @@
 #include <utility>
 #include <vector>
 
-#include "broker/node.hpp"
-#include "metadata/image.hpp"
-#include "replica/partition.hpp"
-#include "storage/log_manager.hpp"
+#include "server/broker/node.hpp"
+#include "server/metadata/image.hpp"
+#include "server/replica/partition.hpp"
+#include "server/storage/log_manager.hpp"
 #include "tests/sim/cluster_operator.hpp"
 #include "tests/sim/derived_file_faults.hpp"
 #include "tests/sim/disk_faults.hpp"

@@ -9,14 +9,14 @@
 #include <map>
 #include <sstream>
 
-#include "broker/node.hpp"
-#include "broker/shard.hpp"
-#include "broker/wiring/metadata_service.hpp"
-#include "broker/wiring/read_log.hpp"
-#include "metadata/reassignment.hpp"
-#include "replica/partition.hpp"
-#include "storage/log.hpp"
-#include "storage/log_manager.hpp"
+#include "server/broker/node.hpp"
+#include "server/broker/shard.hpp"
+#include "server/broker/wiring/metadata_service.hpp"
+#include "server/broker/wiring/read_log.hpp"
+#include "server/metadata/reassignment.hpp"
+#include "server/replica/partition.hpp"
+#include "server/storage/log.hpp"
+#include "server/storage/log_manager.hpp"
 
 namespace moldau::scenarios {
 namespace {

@@ -2,8 +2,8 @@
 
 #include <stdexcept>
 
-#include "broker/node.hpp"
-#include "tiering/service.hpp"
+#include "server/broker/node.hpp"
+#include "server/tiering/service.hpp"
 
 namespace moldau::scenarios {
 

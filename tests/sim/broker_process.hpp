@@ -5,12 +5,12 @@
 #include <optional>
 #include <string>
 
-#include "config/broker_config.hpp"
+#include "core/config/broker_config.hpp"
 #include "moldau/core/result.hpp"
-#include "rt/event.hpp"
-#include "rt/task.hpp"
+#include "core/rt/event.hpp"
+#include "core/rt/task.hpp"
 #include "testing/sim/host.hpp"
-#include "tiering/async_store.hpp"
+#include "server/tiering/async_store.hpp"
 
 namespace moldau::broker {
 class node;

@@ -13,8 +13,8 @@
 
 #include "moldau/client/options.hpp"
 #include "moldau/client/producer.hpp"
-#include "rt/task.hpp"
-#include "rt/world.hpp"
+#include "core/rt/task.hpp"
+#include "core/rt/world.hpp"
 #include "tests/sim/verdict.hpp"
 
 namespace moldau::scenarios {

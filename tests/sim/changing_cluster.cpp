@@ -6,8 +6,8 @@
 #include <string_view>
 #include <utility>
 
-#include "broker/node.hpp"
-#include "broker/wiring/metadata_service.hpp"
+#include "server/broker/node.hpp"
+#include "server/broker/wiring/metadata_service.hpp"
 
 namespace moldau::scenarios {
 namespace {

@@ -14,20 +14,20 @@
 #include <utility>
 #include <vector>
 
-#include "broker/quorum/applied_metadata.hpp"
-#include "metadata/image.hpp"
-#include "metadata/reassignment.hpp"
+#include "server/broker/quorum/applied_metadata.hpp"
+#include "server/metadata/image.hpp"
+#include "server/metadata/reassignment.hpp"
 #include "tests/sim/broker_group.hpp"
 #include "tests/sim/cluster_operator.hpp"
 #include "tests/sim/partition_mover.hpp"
 #include "tests/sim/session.hpp"
 #include "tests/sim/tiered_history.hpp"
-#include "wire/batch_builder.hpp"
-#include "wire/compression.hpp"
-#include "wire/protocol/init_producer_id_request.hpp"
-#include "wire/protocol/init_producer_id_response.hpp"
-#include "wire/protocol/produce_request.hpp"
-#include "wire/protocol/produce_response.hpp"
+#include "core/wire/batch_builder.hpp"
+#include "core/wire/compression.hpp"
+#include "core/wire/protocol/init_producer_id_request.hpp"
+#include "core/wire/protocol/init_producer_id_response.hpp"
+#include "core/wire/protocol/produce_request.hpp"
+#include "core/wire/protocol/produce_response.hpp"
 
 namespace moldau::scenarios {
 namespace {

@@ -6,8 +6,8 @@
 #include <string>
 
 #include "moldau/core/topic_partition.hpp"
-#include "rt/transport.hpp"
-#include "rt/world.hpp"
+#include "core/rt/transport.hpp"
+#include "core/rt/world.hpp"
 #include "tests/sim/record_ledger.hpp"
 #include "tests/sim/topic_ledger.hpp"
 #include "tests/sim/verdict.hpp"

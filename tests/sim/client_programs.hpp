@@ -6,7 +6,7 @@
 
 #include "moldau/client/options.hpp"
 #include "moldau/core/topic_partition.hpp"
-#include "rt/task.hpp"
+#include "core/rt/task.hpp"
 #include "testing/sim/random.hpp"
 #include "tests/sim/client.hpp"
 #include "tests/sim/group_ledger.hpp"

@@ -13,7 +13,7 @@
 
 #include "moldau/client/admin.hpp"
 #include "moldau/client/transactional_processor.hpp"
-#include "rt/spawn.hpp"
+#include "core/rt/spawn.hpp"
 #include "testing/sim/simulator.hpp"
 
 namespace moldau::client {

@@ -8,7 +8,7 @@
 #include <utility>
 #include <vector>
 
-#include "rt/task.hpp"
+#include "core/rt/task.hpp"
 #include "testing/sim/simulator.hpp"
 #include "tests/sim/broker_process.hpp"
 #include "tests/sim/client.hpp"

@@ -5,11 +5,11 @@
 #include <algorithm>
 
 #include "tests/sim/partition_name.hpp"
-#include "wire/protocol/fetch_request.hpp"
-#include "wire/protocol/list_offsets_request.hpp"
-#include "wire/protocol/list_offsets_response.hpp"
-#include "wire/record_batch.hpp"
-#include "wire/record_reader.hpp"
+#include "core/wire/protocol/fetch_request.hpp"
+#include "core/wire/protocol/list_offsets_request.hpp"
+#include "core/wire/protocol/list_offsets_response.hpp"
+#include "core/wire/record_batch.hpp"
+#include "core/wire/record_reader.hpp"
 
 namespace moldau::scenarios {
 namespace {

@@ -6,11 +6,11 @@
 #include <string>
 #include <vector>
 
-#include "rt/task.hpp"
+#include "core/rt/task.hpp"
 #include "tests/sim/client.hpp"
 #include "tests/sim/session.hpp"
-#include "wire/compression.hpp"
-#include "wire/protocol/fetch_response.hpp"
+#include "core/wire/compression.hpp"
+#include "core/wire/protocol/fetch_response.hpp"
 
 namespace moldau::scenarios {
 

@@ -5,8 +5,8 @@
 #include <array>
 #include <cstddef>
 
-#include "storage/checked_numbers.hpp"
-#include "storage/file_names.hpp"
+#include "server/storage/checked_numbers.hpp"
+#include "server/storage/file_names.hpp"
 
 namespace moldau::scenarios {
 namespace {

@@ -8,10 +8,10 @@
 #include <utility>
 #include <vector>
 
-#include "broker/directories/directory_health.hpp"
-#include "broker/node.hpp"
-#include "metadata/image.hpp"
-#include "storage/log_manager.hpp"
+#include "server/broker/directories/directory_health.hpp"
+#include "server/broker/node.hpp"
+#include "server/metadata/image.hpp"
+#include "server/storage/log_manager.hpp"
 
 namespace moldau::scenarios {
 namespace {

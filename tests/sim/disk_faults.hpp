@@ -5,7 +5,7 @@
 #include <string>
 #include <string_view>
 
-#include "rt/task.hpp"
+#include "core/rt/task.hpp"
 #include "testing/sim/simulator.hpp"
 #include "tests/sim/broker_group.hpp"
 #include "tests/sim/cluster_operator.hpp"

@@ -5,21 +5,21 @@
 #include <algorithm>
 #include <chrono>
 
-#include "wire/protocol/consumer_protocol_assignment.hpp"
-#include "wire/protocol/consumer_protocol_subscription.hpp"
-#include "wire/protocol/find_coordinator_request.hpp"
-#include "wire/protocol/find_coordinator_response.hpp"
-#include "wire/protocol/heartbeat_request.hpp"
-#include "wire/protocol/heartbeat_response.hpp"
-#include "wire/protocol/join_group_request.hpp"
-#include "wire/protocol/leave_group_request.hpp"
-#include "wire/protocol/leave_group_response.hpp"
-#include "wire/protocol/offset_commit_request.hpp"
-#include "wire/protocol/offset_commit_response.hpp"
-#include "wire/protocol/offset_fetch_request.hpp"
-#include "wire/protocol/offset_fetch_response.hpp"
-#include "wire/protocol/sync_group_request.hpp"
-#include "wire/protocol/sync_group_response.hpp"
+#include "core/wire/protocol/consumer_protocol_assignment.hpp"
+#include "core/wire/protocol/consumer_protocol_subscription.hpp"
+#include "core/wire/protocol/find_coordinator_request.hpp"
+#include "core/wire/protocol/find_coordinator_response.hpp"
+#include "core/wire/protocol/heartbeat_request.hpp"
+#include "core/wire/protocol/heartbeat_response.hpp"
+#include "core/wire/protocol/join_group_request.hpp"
+#include "core/wire/protocol/leave_group_request.hpp"
+#include "core/wire/protocol/leave_group_response.hpp"
+#include "core/wire/protocol/offset_commit_request.hpp"
+#include "core/wire/protocol/offset_commit_response.hpp"
+#include "core/wire/protocol/offset_fetch_request.hpp"
+#include "core/wire/protocol/offset_fetch_response.hpp"
+#include "core/wire/protocol/sync_group_request.hpp"
+#include "core/wire/protocol/sync_group_response.hpp"
 
 namespace moldau::scenarios {
 namespace {

@@ -6,11 +6,11 @@
 #include <string_view>
 #include <vector>
 
-#include "rt/task.hpp"
+#include "core/rt/task.hpp"
 #include "tests/sim/client.hpp"
 #include "tests/sim/offset_ledger.hpp"
 #include "tests/sim/session.hpp"
-#include "wire/protocol/join_group_response.hpp"
+#include "core/wire/protocol/join_group_response.hpp"
 
 namespace moldau::scenarios {
 

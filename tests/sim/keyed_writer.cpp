@@ -2,13 +2,13 @@
 
 #include <fmt/format.h>
 
-#include "wire/batch_builder.hpp"
-#include "wire/protocol/fetch_request.hpp"
-#include "wire/protocol/fetch_response.hpp"
-#include "wire/protocol/produce_request.hpp"
-#include "wire/protocol/produce_response.hpp"
-#include "wire/record_batch.hpp"
-#include "wire/record_reader.hpp"
+#include "core/wire/batch_builder.hpp"
+#include "core/wire/protocol/fetch_request.hpp"
+#include "core/wire/protocol/fetch_response.hpp"
+#include "core/wire/protocol/produce_request.hpp"
+#include "core/wire/protocol/produce_response.hpp"
+#include "core/wire/record_batch.hpp"
+#include "core/wire/record_reader.hpp"
 
 namespace moldau::scenarios {
 namespace {

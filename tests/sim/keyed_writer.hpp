@@ -4,7 +4,7 @@
 #include <cstdint>
 #include <string>
 
-#include "rt/task.hpp"
+#include "core/rt/task.hpp"
 #include "tests/sim/client.hpp"
 #include "tests/sim/key_ledger.hpp"
 #include "tests/sim/session.hpp"

@@ -3,7 +3,7 @@
 #include <chrono>
 #include <utility>
 
-#include "rt/completion.hpp"
+#include "core/rt/completion.hpp"
 
 namespace moldau::scenarios {
 

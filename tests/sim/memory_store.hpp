@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "testing/sim/simulator.hpp"
-#include "tiering/async_store.hpp"
+#include "server/tiering/async_store.hpp"
 
 namespace moldau::scenarios {
 

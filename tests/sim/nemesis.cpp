@@ -4,9 +4,9 @@
 
 #include <chrono>
 
-#include "broker/directories/directory_health.hpp"
-#include "broker/node.hpp"
-#include "storage/log_manager.hpp"
+#include "server/broker/directories/directory_health.hpp"
+#include "server/broker/node.hpp"
+#include "server/storage/log_manager.hpp"
 #include "tests/sim/disk_faults.hpp"
 
 namespace moldau::scenarios {

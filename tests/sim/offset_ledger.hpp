@@ -8,7 +8,7 @@
 
 #include "moldau/core/ids.hpp"
 #include "moldau/core/topic_partition.hpp"
-#include "rt/world.hpp"
+#include "core/rt/world.hpp"
 #include "tests/sim/verdict.hpp"
 
 namespace moldau::scenarios {

@@ -7,8 +7,8 @@
 #include <optional>
 #include <utility>
 
-#include "balance/throttles.hpp"
-#include "metadata/reassignment.hpp"
+#include "server/balance/throttles.hpp"
+#include "server/metadata/reassignment.hpp"
 
 namespace moldau::scenarios {
 

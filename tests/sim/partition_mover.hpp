@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include "rt/task.hpp"
+#include "core/rt/task.hpp"
 #include "testing/sim/simulator.hpp"
 #include "tests/sim/broker_group.hpp"
 #include "tests/sim/cluster_operator.hpp"

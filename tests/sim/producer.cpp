@@ -4,9 +4,9 @@
 
 #include <algorithm>
 
-#include "wire/protocol/init_producer_id_request.hpp"
-#include "wire/protocol/init_producer_id_response.hpp"
-#include "wire/protocol/produce_request.hpp"
+#include "core/wire/protocol/init_producer_id_request.hpp"
+#include "core/wire/protocol/init_producer_id_response.hpp"
+#include "core/wire/protocol/produce_request.hpp"
 
 namespace moldau::scenarios {
 namespace {

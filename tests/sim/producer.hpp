@@ -5,11 +5,11 @@
 #include <string>
 #include <vector>
 
-#include "rt/task.hpp"
+#include "core/rt/task.hpp"
 #include "tests/sim/client.hpp"
 #include "tests/sim/session.hpp"
-#include "wire/batch_builder.hpp"
-#include "wire/protocol/produce_response.hpp"
+#include "core/wire/batch_builder.hpp"
+#include "core/wire/protocol/produce_response.hpp"
 
 namespace moldau::scenarios {
 

@@ -6,10 +6,10 @@
 #include <chrono>
 #include <string>
 
-#include "broker/node.hpp"
-#include "broker/shard.hpp"
-#include "broker/wiring/metadata_service.hpp"
-#include "replica/partition.hpp"
+#include "server/broker/node.hpp"
+#include "server/broker/shard.hpp"
+#include "server/broker/wiring/metadata_service.hpp"
+#include "server/replica/partition.hpp"
 
 namespace moldau::scenarios {
 namespace {

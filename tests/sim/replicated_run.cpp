@@ -13,11 +13,11 @@
 #include <utility>
 #include <vector>
 
-#include "broker/node.hpp"
-#include "metadata/image.hpp"
+#include "server/broker/node.hpp"
+#include "server/metadata/image.hpp"
 #include "moldau/client/admin.hpp"
 #include "moldau/client/consumer.hpp"
-#include "replica/partition.hpp"
+#include "server/replica/partition.hpp"
 #include "tests/sim/broker_group.hpp"
 #include "tests/sim/client_programs.hpp"
 #include "tests/sim/cluster_operator.hpp"

@@ -6,8 +6,8 @@
 #include <string>
 
 #include "moldau/core/result.hpp"
-#include "rt/task.hpp"
-#include "storage/log.hpp"
+#include "core/rt/task.hpp"
+#include "server/storage/log.hpp"
 
 namespace moldau::scenarios {
 

@@ -8,18 +8,18 @@
 #include <utility>
 #include <vector>
 
-#include "bytes/endian.hpp"
+#include "core/bytes/endian.hpp"
 #include "moldau/core/bytes.hpp"
 #include "moldau/core/result.hpp"
-#include "rt/task.hpp"
-#include "rt/transport.hpp"
-#include "rt/world.hpp"
+#include "core/rt/task.hpp"
+#include "core/rt/transport.hpp"
+#include "core/rt/world.hpp"
 #include "tests/sim/verdict.hpp"
-#include "wire/protocol/api_keys.hpp"
-#include "wire/protocol/request_header.hpp"
-#include "wire/protocol/response_header.hpp"
-#include "wire/reader.hpp"
-#include "wire/writer.hpp"
+#include "core/wire/protocol/api_keys.hpp"
+#include "core/wire/protocol/request_header.hpp"
+#include "core/wire/protocol/response_header.hpp"
+#include "core/wire/reader.hpp"
+#include "core/wire/writer.hpp"
 
 namespace moldau::scenarios {
 

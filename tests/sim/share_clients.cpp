@@ -5,19 +5,19 @@
 #include <algorithm>
 #include <set>
 
-#include "coord/utf16.hpp"
-#include "metadata/image.hpp"
-#include "replica/partition.hpp"
-#include "wire/batch_builder.hpp"
-#include "wire/protocol/describe_share_group_offsets_request.hpp"
-#include "wire/protocol/describe_share_group_offsets_response.hpp"
-#include "wire/protocol/produce_request.hpp"
-#include "wire/protocol/produce_response.hpp"
-#include "wire/protocol/share_fetch_request.hpp"
-#include "wire/protocol/share_fetch_response.hpp"
-#include "wire/protocol/share_group_heartbeat_request.hpp"
-#include "wire/protocol/share_group_heartbeat_response.hpp"
-#include "wire/record_reader.hpp"
+#include "server/coord/utf16.hpp"
+#include "server/metadata/image.hpp"
+#include "server/replica/partition.hpp"
+#include "core/wire/batch_builder.hpp"
+#include "core/wire/protocol/describe_share_group_offsets_request.hpp"
+#include "core/wire/protocol/describe_share_group_offsets_response.hpp"
+#include "core/wire/protocol/produce_request.hpp"
+#include "core/wire/protocol/produce_response.hpp"
+#include "core/wire/protocol/share_fetch_request.hpp"
+#include "core/wire/protocol/share_fetch_response.hpp"
+#include "core/wire/protocol/share_group_heartbeat_request.hpp"
+#include "core/wire/protocol/share_group_heartbeat_response.hpp"
+#include "core/wire/record_reader.hpp"
 
 namespace moldau::scenarios {
 namespace {

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "moldau/core/topic_partition.hpp"
-#include "rt/world.hpp"
+#include "core/rt/world.hpp"
 #include "tests/sim/verdict.hpp"
 
 namespace moldau::scenarios {

@@ -4,18 +4,18 @@
 
 #include <algorithm>
 
-#include "broker/node.hpp"
-#include "bytes/crc32c.hpp"
-#include "metadata/image.hpp"
-#include "replica/partition.hpp"
+#include "server/broker/node.hpp"
+#include "core/bytes/crc32c.hpp"
+#include "server/metadata/image.hpp"
+#include "server/replica/partition.hpp"
 #include "tests/sim/session.hpp"
-#include "tiering/manifest.hpp"
-#include "tiering/object_keys.hpp"
-#include "wire/protocol/delete_records_request.hpp"
-#include "wire/protocol/delete_records_response.hpp"
-#include "wire/protocol/fetch_request.hpp"
-#include "wire/protocol/fetch_response.hpp"
-#include "wire/record_reader.hpp"
+#include "server/tiering/manifest.hpp"
+#include "server/tiering/object_keys.hpp"
+#include "core/wire/protocol/delete_records_request.hpp"
+#include "core/wire/protocol/delete_records_response.hpp"
+#include "core/wire/protocol/fetch_request.hpp"
+#include "core/wire/protocol/fetch_response.hpp"
+#include "core/wire/record_reader.hpp"
 
 namespace moldau::scenarios {
 namespace {

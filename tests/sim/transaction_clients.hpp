@@ -11,8 +11,8 @@
 #include <string_view>
 
 #include "moldau/core/topic_partition.hpp"
-#include "rt/task.hpp"
-#include "rt/world.hpp"
+#include "core/rt/task.hpp"
+#include "core/rt/world.hpp"
 #include "tests/sim/broker_group.hpp"
 #include "tests/sim/session.hpp"
 #include "tests/sim/transaction_ledger.hpp"

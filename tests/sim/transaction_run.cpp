@@ -7,17 +7,17 @@
 #include <string>
 #include <vector>
 
-#include "broker/node.hpp"
-#include "broker/shard.hpp"
-#include "broker/transactions/transaction_service.hpp"
-#include "metadata/image.hpp"
-#include "replica/partition.hpp"
+#include "server/broker/node.hpp"
+#include "server/broker/shard.hpp"
+#include "server/broker/transactions/transaction_service.hpp"
+#include "server/metadata/image.hpp"
+#include "server/replica/partition.hpp"
 #include "tests/sim/broker_faults.hpp"
 #include "tests/sim/cluster_operator.hpp"
 #include "tests/sim/tiering_checks.hpp"
 #include "tests/sim/transaction_clients.hpp"
-#include "wire/protocol/find_coordinator_request.hpp"
-#include "wire/protocol/find_coordinator_response.hpp"
+#include "core/wire/protocol/find_coordinator_request.hpp"
+#include "core/wire/protocol/find_coordinator_response.hpp"
 
 namespace moldau::scenarios {
 namespace {

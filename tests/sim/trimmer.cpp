@@ -2,10 +2,10 @@
 
 #include <fmt/format.h>
 
-#include "wire/protocol/delete_records_request.hpp"
-#include "wire/protocol/delete_records_response.hpp"
-#include "wire/protocol/list_offsets_request.hpp"
-#include "wire/protocol/list_offsets_response.hpp"
+#include "core/wire/protocol/delete_records_request.hpp"
+#include "core/wire/protocol/delete_records_response.hpp"
+#include "core/wire/protocol/list_offsets_request.hpp"
+#include "core/wire/protocol/list_offsets_response.hpp"
 
 namespace moldau::scenarios {
 namespace {

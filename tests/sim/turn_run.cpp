@@ -8,8 +8,8 @@
 
 #include "tests/sim/cluster_operator.hpp"
 #include "tests/sim/turn_workers.hpp"
-#include "wire/protocol/find_coordinator_request.hpp"
-#include "wire/protocol/find_coordinator_response.hpp"
+#include "core/wire/protocol/find_coordinator_request.hpp"
+#include "core/wire/protocol/find_coordinator_response.hpp"
 
 namespace moldau::scenarios {
 namespace {

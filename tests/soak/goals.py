@@ -15,37 +15,37 @@ class Goal(NamedTuple):
     count: int = 1
 
 
-STORAGE = "src/storage src/replica"
-REPLICATION = "src/replica src/broker/replication src/raft src/metadata src/broker/quorum"
-TRANSACTIONS = "src/storage src/coord src/broker/transactions src/client/transactions"
-TIERING = "src/tiering src/object_store src/storage"
+STORAGE = "src/server/storage src/server/replica"
+REPLICATION = "src/server/replica src/server/broker/replication src/server/raft src/server/metadata src/server/broker/quorum"
+TRANSACTIONS = "src/server/storage src/server/coord src/server/broker/transactions src/client/transactions"
+TIERING = "src/server/tiering src/core/object_store src/server/storage"
 
 SEEDS = {
-    "storm": Goal(0.33, f"{STORAGE} src/broker", 3000),
+    "storm": Goal(0.33, f"{STORAGE} src/server/broker", 3000),
     "power_cuts": Goal(0.13, STORAGE, 3000),
     "kills": Goal(0.27, STORAGE, 2000),
     "failing_disk": Goal(0.2, STORAGE, 3000),
     "unflushed": Goal(0.25, STORAGE, 1500),
     "trims": Goal(0.04, STORAGE, 2000),
     "compaction": Goal(0.04, STORAGE, 3000),
-    "disks": Goal(1.16, f"src/storage src/balance {REPLICATION}", 500),
-    "overload": Goal(1.0, f"src/storage {REPLICATION} src/broker/handlers", 300),
+    "disks": Goal(1.16, f"src/server/storage src/server/balance {REPLICATION}", 500),
+    "overload": Goal(1.0, f"src/server/storage {REPLICATION} src/server/broker/handlers", 300),
     "three_brokers": Goal(0.2, REPLICATION, 2000),
     "five_brokers": Goal(0.3, REPLICATION, 1500),
-    "absences": Goal(0.21, f"src/storage {REPLICATION}", 1500),
+    "absences": Goal(0.21, f"src/server/storage {REPLICATION}", 1500),
     "operations": Goal(0.43, REPLICATION, 1000),
-    "rollbacks": Goal(0.22, f"src/storage src/tiering {REPLICATION}", 1500),
-    "moves": Goal(0.56, f"src/balance {REPLICATION}", 750),
+    "rollbacks": Goal(0.22, f"src/server/storage src/server/tiering {REPLICATION}", 1500),
+    "moves": Goal(0.56, f"src/server/balance {REPLICATION}", 750),
     "transactions": Goal(0.37, TRANSACTIONS, 3000),
     "tiering": Goal(0.58, TIERING, 2000),
-    "backups": Goal(0.37, "src/backup src/copy src/object_store", 500),
-    "mirrors": Goal(1.0, "src/mirror src/backup src/copy", 500),
-    "shares": Goal(0.27, "src/coord/share src/broker/share src/client/share", 1000),
-    "share_turns": Goal(0.15, "src/coord/share src/broker/share src/broker/handlers src/client/share", 500),
-    "calm": Goal(0.09, "src/broker", 200),
+    "backups": Goal(0.37, "src/admin/backup src/admin/copy src/core/object_store", 500),
+    "mirrors": Goal(1.0, "src/admin/mirror src/admin/backup src/admin/copy", 500),
+    "shares": Goal(0.27, "src/server/coord/share src/server/broker/share src/client/share", 1000),
+    "share_turns": Goal(0.15, "src/server/coord/share src/server/broker/share src/server/broker/handlers src/client/share", 500),
+    "calm": Goal(0.09, "src/server/broker", 200),
     "three_calm": Goal(0.07, REPLICATION, 200),
-    "network": Goal(0.4, "src/broker src/peer", 400),
-    "groups": Goal(0.05, "src/coord", 1000),
+    "network": Goal(0.4, "src/server/broker src/core/peer", 400),
+    "groups": Goal(0.05, "src/server/coord", 1000),
     "client_calm": Goal(0.04, "src/client", 200),
     "client_changes": Goal(0.12, "src/client", 500),
     "client_kills": Goal(0.15, "src/client", 500),
@@ -59,10 +59,10 @@ REGRESSION_SEEDS = {"failing_disk": [5082, 5326, 5451], "operations": [5703, 578
 
 KILLS = Goal(2, f"{STORAGE} tests/broker/faults", 100)
 LONG_RUN_SECONDS = 3600
-LONG_RUN_ABOUT = ("src/broker src/client src/connect src/coord src/raft src/replica src/storage src/streams "
+LONG_RUN_ABOUT = ("src/server/broker src/client src/connect src/server/coord src/server/raft src/server/replica src/server/storage src/streams "
                   "tests/soak/long_run")
 SUITE_TEST_SECONDS = 30
-SUITES_ABOUT = "src/broker src/coord tests/interop/franz tests/interop/librdkafka tests/soak/client_suites.py"
+SUITES_ABOUT = "src/server/broker src/server/coord tests/interop/franz tests/interop/librdkafka tests/soak/client_suites.py"
 
 # Processor seconds for each fuzz target. The long ones read logs, metadata, replicated requests and three schema languages.
 FUZZ_SECONDS, LONG_FUZZ_SECONDS = 60, 180
@@ -87,15 +87,15 @@ PARTS = {
     "client": Goal(300, "include/moldau/client include/moldau/testing include/moldau_adapters docs/guide/examples "
                         "apps/moldau-sim examples tests/interop"),
     "streams": Goal(400, "include/moldau/streams include/moldau/streams_testing docs/guide/streams/examples examples"),
-    "connect": Goal(1200, "include/moldau/connect src/records"),
+    "connect": Goal(1200, "include/moldau/connect src/sql/records"),
     "registry": Goal(60, "include/moldau/schema"),
     "console": Goal(150),
-    "cli": Goal(2900, "apps/common apps/moldau src/copy src/records"),
+    "cli": Goal(2900, "apps/common apps/moldau src/admin/copy src/sql/records"),
     "tools": Goal(30, "dev tests/client/guide"),
-    "kafka_suite": Goal(1000, "src/broker src/coord src/metadata src/raft src/replica src/security src/storage "
+    "kafka_suite": Goal(1000, "src/server/broker src/server/coord src/server/metadata src/server/raft src/server/replica src/core/security src/server/storage "
                               "tests/interop"),
     "packaging": Goal(600, "apps cmake examples include packaging tools README.md"),
     # With the builds of the released commits.
-    "upgrade": Goal(3500, "connectors include python schemas src/backup src/connect src/coord src/copy src/metadata "
-                          "src/mirror src/raft src/registry src/storage src/streams src/tiering"),
+    "upgrade": Goal(3500, "connectors include python schemas src/admin/backup src/connect src/server/coord src/admin/copy src/server/metadata "
+                          "src/admin/mirror src/server/raft src/server/registry src/server/storage src/streams src/server/tiering"),
 }

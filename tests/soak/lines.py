@@ -21,7 +21,7 @@ FUZZ_SLICE_SECONDS, SEEDS_SLICE, KILLS_SLICE, SUITE_SLICE = 60, 25, 10, 10
 THREADED_KILLS = 5
 # The tests of each threaded part.
 THREADED = {
-    "runtime": "rt_asio fake_broker_factory",
+    "runtime": "real_world fake_broker_factory",
     "http": "http",
     "peer": "peer",
     "security": "security cluster.secure",
@@ -30,16 +30,19 @@ THREADED = {
     "cli": "cli",
     "sql": "sql",
     "registry": "registry registry.nodes",
-    "rest": "rest.listener",
+    "http_produce": "http_produce.listener",
     "console": "console operations console.api",
     "connect": "connect connect_worker connect.kills connect.commands connect.secrets connect.https",
     "connectors": "*_connector common_* connectors.http connectors.examples",
     "streams": "streams_whole streams.query_service",
 }
 # The subject of each threaded part, unless it is src/<part>.
-THREADED_ABOUT = {"runtime": "src/rt src/rt_asio", "client": "src/client include/moldau_adapters",
-                  "broker": "src/broker src/replica src/storage", "registry": "src/registry src/schema",
-                  "console": "src/console src/operations", "connectors": "connectors"}
+THREADED_ABOUT = {"runtime": "src/core/rt src/core/real_world", "client": "src/client include/moldau_adapters",
+                  "broker": "src/server/broker src/server/replica src/server/storage", "registry": "src/server/registry src/core/schema",
+                  "console": "src/admin/console src/admin/operations", "cli": "src/admin/cli",
+                  "http": "src/core/http", "peer": "src/core/peer", "security": "src/core/security",
+                  "http_produce": "src/server/http_produce",
+                  "connectors": "connectors"}
 
 
 class Failed(Exception):
@@ -145,7 +148,7 @@ def seed_line(name: str, harness: str, command: list[str], target: str) -> Line:
     if name not in goals.SEEDS:
         raise SystemExit(f"the scenario {name} needs a goal in tests/soak/goals.py")
     goal = goals.SEEDS[name]
-    part = "storage_seeds" if "src/storage" in goal.about.split() else "other_seeds"
+    part = "storage_seeds" if "src/server/storage" in goal.about.split() else "other_seeds"
     return Line(f"{part}.{name}", goal.count, "seeds", [*goal.about.split(), harness], goal.count * goal.seconds,
                 functools.partial(run_seeds, command, goals.REGRESSION_SEEDS.get(name, [])), "check", (target,))
 

@@ -42,7 +42,7 @@ def fuzz_targets(root: Path) -> dict[str, list[str]]:
     targets = {}
     for name, arguments in declared.items():
         libraries = arguments.partition("DEPS")[2].partition("SYSTEM")[0].split()
-        included = re.findall(r'#include "(\w+)/', (folder / f"{name}_fuzz.cpp").read_text())
+        included = re.findall(r'#include "((?:admin/|core/|server/|sql/)?\w+)/', (folder / f"{name}_fuzz.cpp").read_text())
         targets[name] = [library_folder(root, library) for library in libraries]
         targets[name] += [f"src/{first}" for first in included if (root / "src" / first).is_dir()]
         if re.search(r"connector|moldau_cdc", arguments):
@@ -55,7 +55,8 @@ def library_folder(root: Path, library: str) -> str:
         return "tests/client"
     if library.startswith(("connector", "cdc")):
         return "connectors"
-    for folder in (f"src/{library}", f"testing/{library}", "src/" + library.replace("_", "/")):
-        if (root / folder).is_dir():
-            return folder
+    for name in (library, library.replace("_", "/")):
+        for parent in ("src", "src/admin", "src/core", "src/server", "src/sql", "testing"):
+            if (root / parent / name).is_dir():
+                return f"{parent}/{name}"
     raise ValueError(f"no folder is known for the library {library}")

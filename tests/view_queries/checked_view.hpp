@@ -7,9 +7,9 @@
 #include <set>
 #include <stdexcept>
 
-#include "data/json.hpp"
+#include "core/values/json.hpp"
 #include "memory_topics.hpp"
-#include "views/dataflow.hpp"
+#include "sql/views/dataflow.hpp"
 
 namespace moldau::views::test {
 

@@ -7,8 +7,8 @@
 #include <string>
 #include <vector>
 
-#include "sql/table.hpp"
-#include "views/state.hpp"
+#include "sql/query/table.hpp"
+#include "sql/views/state.hpp"
 
 namespace moldau::views::test {
 

@@ -1,7 +1,7 @@
 #include <gmock/gmock.h>
 
 #include "checked_view.hpp"
-#include "views/row_order.hpp"
+#include "sql/views/row_order.hpp"
 
 namespace moldau::views::test {
 namespace {

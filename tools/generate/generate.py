@@ -24,13 +24,13 @@ def outputs(root):
     out = {}
     for message in messages:
         writer = MessageWriter(message)
-        stem = f"wire/{message.folder}/{message.name}"
+        stem = f"core/wire/{message.folder}/{message.name}"
         out[stem + ".hpp"] = writer.header()
         out[stem + ".cpp"] = writer.source()
-    out["wire/protocol/api_keys.hpp"] = registry.api_keys(apis)
+    out["core/wire/protocol/api_keys.hpp"] = registry.api_keys(apis)
     for folder in sorted({m.folder for m in messages if m.kind == "record"}):
         records = sorted((m for m in messages if m.folder == folder and m.kind == "record"), key=lambda m: m.id)
-        out[f"wire/{folder}/record_types.hpp"] = registry.record_types(folder, records)
+        out[f"core/wire/{folder}/record_types.hpp"] = registry.record_types(folder, records)
     parts = [messages[i:i + ROUNDTRIP_PART] for i in range(0, len(messages), ROUNDTRIP_PART)]
     out["wire_roundtrip/roundtrip.hpp"] = registry.ROUNDTRIP
     out["wire_roundtrip/impl.hpp"] = registry.ROUNDTRIP_IMPL
@@ -53,7 +53,7 @@ def write_changed(path, content):
 
 def remove_stale(root, known):
     """What earlier definitions left behind must not be found by an include."""
-    for top in ("wire", "wire_roundtrip"):
+    for top in ("core/wire", "wire_roundtrip"):
         for folder, _, files in os.walk(os.path.join(root, top)):
             for file in files:
                 path = os.path.join(folder, file)

@@ -162,8 +162,8 @@ struct roundtrip_entry {
 ROUNDTRIP_IMPL = BANNER + """
 #pragma once
 
-#include "wire/reader.hpp"
-#include "wire/writer.hpp"
+#include "core/wire/reader.hpp"
+#include "core/wire/writer.hpp"
 #include "wire_roundtrip/roundtrip.hpp"
 
 namespace moldau::wire::roundtrip {
@@ -202,7 +202,7 @@ result<std::vector<std::byte>> defaults(std::int16_t version) {
 def roundtrip_part(number, messages):
     """One source of the table; several of them compile side by side."""
     lines = [BANNER]
-    lines += [f'#include "wire/{m.folder}/{m.name}.hpp"' for m in messages]
+    lines += [f'#include "core/wire/{m.folder}/{m.name}.hpp"' for m in messages]
     lines += ['#include "wire_roundtrip/impl.hpp"', "", "namespace moldau::wire::roundtrip {", ""]
     lines += [f"extern const roundtrip_entry part_{number}[];",
               f"const roundtrip_entry part_{number}[{len(messages)}] = {{"]

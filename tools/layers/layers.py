@@ -72,8 +72,8 @@ def resolve(name, path, root):
 
 
 def is_generated(name):
-    """Messages are made at build time; those of the schemas live with src/wire."""
-    return re.match(r"wire/[a-z_]+/|wire_roundtrip/", name) is not None
+    """Messages are made at build time; those of the schemas live with src/core/wire."""
+    return re.match(r"core/wire/[a-z_]+/|wire_roundtrip/", name) is not None
 
 
 def check_file(path, root, rows, includes):
@@ -99,7 +99,7 @@ def check_file(path, root, rows, includes):
             if not is_generated(quoted):
                 problems.append(f'{path}:{line}: "{quoted}" leads nowhere')
                 continue
-            target = "src/wire/" + quoted
+            target = "src/core/wire/" + quoted
         else:
             includes[path].append(target)
         theirs = folder_of(target, rows)
@@ -116,7 +116,7 @@ def check_third_party(path, line, name, row):
     if "/" not in name or name.startswith(SYSTEM):
         return []
     if name.startswith("boost/asio") and "boost/asio" not in row.third_party:
-        return [f"{path}:{line}: {row.folder} may not use <{name}>: Asio stays behind src/rt_asio"]
+        return [f"{path}:{line}: {row.folder} may not use <{name}>: Asio stays behind src/core/real_world"]
     if "*" not in row.third_party:
         return [f"{path}:{line}: {row.folder} may use the standard library only, not <{name}>"]
     return []

@@ -13,7 +13,7 @@ from .groups import ROOT, Group, digest
 
 QUERY = Path(__file__).resolve().with_suffix(".query")
 FINDING = re.compile(r'^(.+): note: "(GCC 12 .+)" binds here$', re.MULTILINE)
-LIBRARIES = ("src/rt", "src/rt_asio", "src/http", "src/security", "src/peer", "src/client", "src/streams")
+LIBRARIES = ("src/core/rt", "src/core/real_world", "src/core/http", "src/core/security", "src/core/peer", "src/client", "src/streams")
 
 
 def affected_sources(changed: set[Path] | None, includes: Includes) -> set[Path]:

@@ -11,8 +11,8 @@
 #include <string_view>
 #include <vector>
 
-#include "config/definition.hpp"
-#include "config/tables/tables.hpp"
+#include "core/config/definition.hpp"
+#include "core/config/tables/tables.hpp"
 #include "connect/plugins.hpp"
 #include "connect/validation.hpp"
 #include "connect/worker_config.hpp"

@@ -52,7 +52,7 @@ def on_files(files: Any, config: Any) -> None:
     rules.site_paths |= {"README.md": "index.md"} | {f"include/{header}": page for page, header in api_sources.items()}
     files.append(File.generated(config, "index.md", content=(ROOT / "README.md").read_text()))
     files.append(File.generated(config, "lunr.js", content=LUNR.read_text()))
-    files.append(File.generated(config, "icon.svg", content=(ROOT / "src/console/pages/icon.svg").read_text()))
+    files.append(File.generated(config, "icon.svg", content=(ROOT / "src/admin/console/pages/icon.svg").read_text()))
     for page, header in api_sources.items():
         files.append(File.generated(config, page, content=f"# {header}\n"))
 

@@ -90,7 +90,7 @@ class OutdatedProgram(unittest.TestCase):
         self.assertIn("apps/common/code.cpp", self.warning())
 
     def test_tests_pages_and_editor_files_are_no_sources(self):
-        for name in ("src/storage/tests/log_test.cpp", "src/README.md", "src/.code.cpp.swp", "src/code.cpp~"):
+        for name in ("src/server/storage/tests/log_test.cpp", "src/README.md", "src/.code.cpp.swp", "src/code.cpp~"):
             self.write(name)
         self.assertEqual("", self.warning())
 

@@ -10,7 +10,7 @@ TABLE = """
 include/moldau/core:
 src/base: include/moldau/core | *
 src/bytes: src/base | *
-src/rt_asio: src/bytes | * boost/asio
+src/real_world: src/bytes | * boost/asio
 testing/sim: src/bytes | *
 """
 
@@ -55,10 +55,10 @@ class Layers(unittest.TestCase):
         self.assert_finds("leads nowhere", {"src/base/log.hpp": '#include "base/gone.hpp"'})
 
     def test_takes_generated_messages_for_files_of_wire(self):
-        table = TABLE + "src/wire: src/bytes | *\n"
-        self.assertEqual([], self.check({"src/wire/a.cpp": '#include "wire/protocol/fetch_request.hpp"'}, table))
-        self.assert_finds("may not use src/wire", {
-            "src/base/a.cpp": '#include "wire/protocol/fetch_request.hpp"'}, table)
+        table = TABLE + "src/core/wire: src/bytes | *\n"
+        self.assertEqual([], self.check({"src/core/wire/a.cpp": '#include "core/wire/protocol/fetch_request.hpp"'}, table))
+        self.assert_finds("may not use src/core/wire", {
+            "src/base/a.cpp": '#include "core/wire/protocol/fetch_request.hpp"'}, table)
 
     def test_finds_headers_that_include_each_other(self):
         self.assert_finds("include each other", {
@@ -69,7 +69,7 @@ class Layers(unittest.TestCase):
 
     def test_finds_asio_outside_its_place(self):
         self.assert_finds("Asio stays behind", {"src/bytes/a.cpp": "#include <boost/asio/post.hpp>"})
-        self.assertEqual([], self.check({"src/rt_asio/a.cpp": "#include <boost/asio/post.hpp>"}))
+        self.assertEqual([], self.check({"src/real_world/a.cpp": "#include <boost/asio/post.hpp>"}))
 
     def test_refuses_a_table_that_names_a_later_row(self):
         self.assert_finds("no row above it", {"src/base/a.hpp": ""}, "src/base: src/bytes\nsrc/bytes:\n")

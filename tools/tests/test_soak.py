@@ -194,7 +194,7 @@ class Lines(unittest.TestCase):
             self.assertLessEqual(runner.estimate_seconds(chosen), 3600, part)
 
     def test_the_seeds_favour_the_data_path(self):
-        favoured = {"src/storage", "src/replica", "src/broker/transactions", "src/tiering"}
+        favoured = {"src/server/storage", "src/server/replica", "src/server/broker/transactions", "src/server/tiering"}
         seconds = {True: 0.0, False: 0.0}
         for goal in goals.SEEDS.values():
             seconds[bool(favoured.intersection(goal.about.split()))] += goal.count * goal.seconds

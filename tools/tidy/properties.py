@@ -1,5 +1,5 @@
 """Names of properties are texts in our code, checked when they are read. This looks at them before: each must stand in
-src/config/tables with the type that it is read by, and what the tables call built must be read somewhere."""
+src/core/config/tables with the type that it is read by, and what the tables call built must be read somewhere."""
 
 import re
 
@@ -8,7 +8,7 @@ READ = re.compile(
     r'(?:\.|->)(effective|is_null|boolean|int32|int64|wait_ms|float64|string|list)\(\s*"([a-z0-9.]+)"\s*\)')
 STATE = re.compile(r'\{"([a-z0-9.]+)",(?:(?!\n    \{").)*?\bbuilt,\s*"', re.S)
 # Where a name stands without being acted on: what is set is only checked there. The client has properties of its own.
-NOT_READING = ("src/config/tables/", "src/config/broker_config_check.cpp", "src/client/")
+NOT_READING = ("src/core/config/tables/", "src/core/config/broker_config_check.cpp", "src/client/")
 TYPES = {
     "boolean": {"boolean"},
     "int32": {"int32", "int16"},
@@ -21,10 +21,10 @@ TYPES = {
 
 
 def check(texts):
-    """`texts` is the project, by path. A topic's properties are read by the names of `topic.cpp` in src/config only."""
+    """`texts` is the project, by path. A topic's properties are read by the names of `topic.cpp` in src/core/config only."""
     types = {}
     for path, text in texts.items():
-        if path.startswith("src/config/tables/"):
+        if path.startswith("src/core/config/tables/"):
             for name, kind in ROW.findall(text):
                 types.setdefault(name, set()).add(kind)
     problems = []
@@ -49,5 +49,5 @@ def unread(texts):
                      if path.endswith((".cpp", ".hpp")) and path.startswith(("src/", "apps/"))
                      and "/tests/" not in path and not path.startswith(NOT_READING))
     return [f"{path}: property: {name} is called built, and nothing reads it"
-            for path, text in texts.items() if path.startswith("src/config/tables/")
+            for path, text in texts.items() if path.startswith("src/core/config/tables/")
             for name in STATE.findall(text) if f'"{name}"' not in code]

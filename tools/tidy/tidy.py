@@ -37,7 +37,7 @@ WORLD = {
     "random": r"\bstd::random_device\b|(?<![\w.>:])(?:std::)?s?rand\s*\(|\bgetrandom\s*\(|\bgetentropy\s*\(|<sys/random\.h>",
 }
 WORLD_FOLDERS = ("src/", "testing/")
-WORLD_ITSELF = ("src/rt_asio/", "src/cli/io")
+WORLD_ITSELF = ("src/core/real_world/", "src/admin/cli/io")
 EVERYWHERE = {
     "sleep": r"\bstd::this_thread::sleep|(?<![\w.>:])(?:::)?(?:u|nano)sleep\s*\(|(?<![\w.>])::sleep\s*\(",
     "unfinished": r"\b(?:TO" + r"DO|FIX" + r"ME|XX" + r"X|GTEST_" + r"SKIP|DIS" + r"ABLED_\w+)\b",

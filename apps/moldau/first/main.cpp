@@ -11,13 +11,13 @@
 #include "apps/moldau/start_rest.hpp"
 #include "apps/moldau/start_tiering.hpp"
 #include "apps/moldau/version.hpp"
-#include "cli/connection_advice.hpp"
-#include "cli/parser/tree.hpp"
-#include "cli/records/record_filter.hpp"
-#include "cli/records/retention_warning.hpp"
-#include "cli/records/schema_records.hpp"
-#include "cli/records/share_consume.hpp"
-#include "cli/run.hpp"
+#include "admin/cli/connection_advice.hpp"
+#include "admin/cli/parser/tree.hpp"
+#include "admin/cli/records/record_filter.hpp"
+#include "admin/cli/records/retention_warning.hpp"
+#include "admin/cli/records/schema_records.hpp"
+#include "admin/cli/records/share_consume.hpp"
+#include "admin/cli/run.hpp"
 
 namespace moldau {
 namespace {

@@ -3,7 +3,7 @@
 #include <bit>
 
 #include "cdc/core/setting_rules.hpp"
-#include "data/backoff.hpp"
+#include "core/values/backoff.hpp"
 
 namespace moldau::connectors::cdc {
 

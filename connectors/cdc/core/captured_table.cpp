@@ -4,7 +4,7 @@
 
 #include "cdc/core/hash_mask.hpp"
 #include "common/assert.hpp"
-#include "data/opt_in_settings.hpp"
+#include "core/values/opt_in_settings.hpp"
 
 namespace moldau::connectors::cdc {
 

@@ -2,7 +2,7 @@
 
 #include "cdc/core/signals.hpp"
 #include "common/assert.hpp"
-#include "data/json.hpp"
+#include "core/values/json.hpp"
 
 namespace moldau::connectors::cdc {
 

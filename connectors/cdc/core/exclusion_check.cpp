@@ -4,7 +4,7 @@
 #include <string_view>
 #include <vector>
 
-#include "data/opt_in_settings.hpp"
+#include "core/values/opt_in_settings.hpp"
 
 namespace moldau::connectors::cdc {
 

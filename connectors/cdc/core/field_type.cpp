@@ -5,9 +5,9 @@
 
 #include "cdc/core/byte_reader.hpp"
 #include "common/sql/times.hpp"
-#include "data/base64.hpp"
-#include "data/calendar.hpp"
-#include "data/copy_marks.hpp"
+#include "core/values/base64.hpp"
+#include "core/values/calendar.hpp"
+#include "core/values/copy_marks.hpp"
 #include "moldau/connect/decimal.hpp"
 
 namespace moldau::connectors::cdc {

@@ -1,8 +1,8 @@
 #include "cdc/core/incremental_snapshot.hpp"
 
 #include "common/assert.hpp"
-#include "data/copy_marks.hpp"
-#include "data/json.hpp"
+#include "core/values/copy_marks.hpp"
+#include "core/values/json.hpp"
 
 namespace moldau::connectors::cdc {
 

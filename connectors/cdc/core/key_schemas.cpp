@@ -1,7 +1,7 @@
 #include "cdc/core/key_schemas.hpp"
 
 #include "cdc/core/migrations.hpp"
-#include "data/json.hpp"
+#include "core/values/json.hpp"
 
 namespace moldau::connectors::cdc {
 

@@ -3,7 +3,7 @@
 #include <optional>
 
 #include "cdc/core/basics.hpp"
-#include "data/java_pattern.hpp"
+#include "core/values/java_pattern.hpp"
 
 namespace moldau::connectors::cdc {
 

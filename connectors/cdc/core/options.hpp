@@ -7,7 +7,7 @@
 #include "cdc/core/hash_mask.hpp"
 #include "cdc/core/name_filter.hpp"
 #include "common/sql/endpoint.hpp"
-#include "data/placeholder.hpp"
+#include "core/values/placeholder.hpp"
 
 /// The settings that all databases' connectors share.
 namespace moldau::connectors::cdc {

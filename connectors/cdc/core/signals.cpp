@@ -4,7 +4,7 @@
 #include <fstream>
 #include <set>
 
-#include "data/json.hpp"
+#include "core/values/json.hpp"
 
 namespace moldau::connectors::cdc {
 

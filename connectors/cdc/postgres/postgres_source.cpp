@@ -2,7 +2,7 @@
 
 #include "cdc/postgres/postgres_readers.hpp"
 #include "cdc/postgres/postgres_slot.hpp"
-#include "data/opt_in_settings.hpp"
+#include "core/values/opt_in_settings.hpp"
 
 namespace moldau::connectors::cdc {
 

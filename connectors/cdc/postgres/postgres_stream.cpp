@@ -13,7 +13,7 @@
 #include "cdc/postgres/postgres_shared_keys.hpp"
 #include "cdc/postgres/postgres_slot.hpp"
 #include "common/assert.hpp"
-#include "data/backoff.hpp"
+#include "core/values/backoff.hpp"
 
 namespace moldau::connectors::cdc {
 

@@ -4,7 +4,7 @@
 
 #include "cdc/core/byte_reader.hpp"
 #include "common/sql/times.hpp"
-#include "data/json.hpp"
+#include "core/values/json.hpp"
 
 namespace moldau::connectors::cdc {
 

@@ -7,7 +7,7 @@
 #include "cdc/postgres/postgres_session.hpp"
 #include "cdc/postgres/postgres_source.hpp"
 #include "common/tests/server_process.hpp"
-#include "data/json.hpp"
+#include "core/values/json.hpp"
 #include "moldau/connect/test_worker.hpp"
 
 /// The task against a real PostgreSQL, without a worker. tests/connect/cdc compares its records with Debezium's.

@@ -7,7 +7,7 @@
 #include "cdc/postgres/postgres_text.hpp"
 #include "cdc/transforms/outbox.hpp"
 #include "cdc/transforms/unwrap.hpp"
-#include "data/json.hpp"
+#include "core/values/json.hpp"
 #include "moldau/connect/decimal.hpp"
 #include "moldau/connect/drop.hpp"
 

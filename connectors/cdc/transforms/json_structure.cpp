@@ -1,6 +1,6 @@
 #include "cdc/transforms/json_structure.hpp"
 
-#include "data/json.hpp"
+#include "core/values/json.hpp"
 
 namespace moldau::connectors::cdc {
 

@@ -1,9 +1,9 @@
 #include "cdc/transforms/outbox.hpp"
 
 #include "cdc/transforms/unwrap.hpp"
-#include "data/calendar.hpp"
-#include "data/json.hpp"
-#include "data/opt_in_settings.hpp"
+#include "core/values/calendar.hpp"
+#include "core/values/json.hpp"
+#include "core/values/opt_in_settings.hpp"
 #include "moldau/connect/drop.hpp"
 
 namespace moldau::connectors::cdc {

@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "cdc/core/options.hpp"
-#include "data/java_pattern.hpp"
+#include "core/values/java_pattern.hpp"
 #include "moldau/connect/transform.hpp"
 
 namespace moldau::connectors::cdc {

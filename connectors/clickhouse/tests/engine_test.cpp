@@ -16,8 +16,8 @@
 #include "common/tests/random_values.hpp"
 #include "common/tests/scripted_server.hpp"
 #include "common/topic_lookup.hpp"
-#include "data/base64.hpp"
-#include "data/written_numbers.hpp"
+#include "core/values/base64.hpp"
+#include "core/values/written_numbers.hpp"
 #include "fixture.hpp"
 #include "moldau/connect/decimal.hpp"
 

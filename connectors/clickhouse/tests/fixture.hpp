@@ -7,7 +7,7 @@
 #include <string_view>
 
 #include "../sink.hpp"
-#include "data/json.hpp"
+#include "core/values/json.hpp"
 #include "moldau/connect/test_worker.hpp"
 
 namespace moldau::connectors::clickhouse {

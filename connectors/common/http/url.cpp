@@ -6,7 +6,7 @@
 #include <cctype>
 #include <memory>
 
-#include "data/percent_encoding.hpp"
+#include "core/values/percent_encoding.hpp"
 #include "moldau/connect/connector.hpp"
 
 namespace moldau::connectors {

@@ -1,4 +1,4 @@
-# The library that the program loads for tiered storage and backups (src/object_store/store.hpp).
+# The library that the program loads for tiered storage and backups (src/core/object_store/store.hpp).
 moldau_connector_library(object_store SYSTEM moldau_connector_common_s3)
 target_include_directories(moldau_connector_common_object_store PUBLIC ${PROJECT_SOURCE_DIR}/src)
 add_library(object_store MODULE $<TARGET_OBJECTS:moldau_connector_common_object_store>)

@@ -2,7 +2,7 @@
 
 #include <memory>
 
-#include "object_store/store.hpp"
+#include "core/object_store/store.hpp"
 
 namespace moldau::object_store {
 

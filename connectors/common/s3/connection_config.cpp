@@ -3,8 +3,8 @@
 #include <algorithm>
 
 #include "common/http/http_settings.hpp"
-#include "data/base64.hpp"
-#include "data/opt_in_settings.hpp"
+#include "core/values/base64.hpp"
+#include "core/values/opt_in_settings.hpp"
 
 namespace moldau::connectors::s3 {
 namespace {

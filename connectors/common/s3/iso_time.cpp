@@ -1,6 +1,6 @@
 #include "iso_time.hpp"
 
-#include "data/calendar.hpp"
+#include "core/values/calendar.hpp"
 #include "moldau/connect/config.hpp"
 
 namespace moldau::connectors::s3 {

@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "common/http/http_client.hpp"
-#include "data/json.hpp"
+#include "core/values/json.hpp"
 #include "iso_time.hpp"
 #include "s3_xml.hpp"
 #include "signature.hpp"

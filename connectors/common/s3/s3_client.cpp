@@ -12,8 +12,8 @@
 
 #include "common/assert.hpp"
 #include "common/http/url.hpp"
-#include "data/backoff.hpp"
-#include "data/base64.hpp"
+#include "core/values/backoff.hpp"
+#include "core/values/base64.hpp"
 #include "s3_xml.hpp"
 #include "signature.hpp"
 

@@ -6,7 +6,7 @@
 #include <string>
 #include <string_view>
 
-#include "data/time_zone.hpp"
+#include "core/values/time_zone.hpp"
 
 /// Dates and times between the databases' text and numbers, in the calendar that ISO 8601 uses also before 1582.
 namespace moldau::connectors::sql {

@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "common/sql/url_parameters.hpp"
-#include "data/percent_encoding.hpp"
+#include "core/values/percent_encoding.hpp"
 
 namespace moldau::connectors::sql {
 

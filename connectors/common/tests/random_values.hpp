@@ -11,7 +11,7 @@
 #include <string_view>
 #include <vector>
 
-#include "data/json.hpp"
+#include "core/values/json.hpp"
 #include "moldau/connect/decimal.hpp"
 
 namespace moldau::connectors::test_support {

@@ -6,7 +6,7 @@
 #include "../quickstarts.hpp"
 #include "../source.hpp"
 #include "../text_pattern.hpp"
-#include "data/json.hpp"
+#include "core/values/json.hpp"
 #include "moldau/connect/test_worker.hpp"
 #include "moldau/connect/utf8.hpp"
 

@@ -11,7 +11,7 @@
 #include "../../common/tests/random_values.hpp"
 #include "../sink.hpp"
 #include "../source.hpp"
-#include "data/java_text.hpp"
+#include "core/values/java_text.hpp"
 #include "moldau/connect/decimal.hpp"
 #include "moldau/connect/test_worker.hpp"
 

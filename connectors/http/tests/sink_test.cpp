@@ -8,7 +8,7 @@
 
 #include "common/tests/random_values.hpp"
 #include "common/tests/scripted_server.hpp"
-#include "data/json.hpp"
+#include "core/values/json.hpp"
 #include "moldau/connect/test_worker.hpp"
 
 namespace moldau::connectors::http {

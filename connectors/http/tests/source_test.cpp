@@ -12,7 +12,7 @@
 
 #include "../stored_link.hpp"
 #include "common/tests/scripted_server.hpp"
-#include "data/json.hpp"
+#include "core/values/json.hpp"
 #include "moldau/connect/test_worker.hpp"
 
 namespace moldau::connectors::http {

@@ -10,7 +10,7 @@
 #include <string>
 #include <vector>
 
-#include "data/json.hpp"
+#include "core/values/json.hpp"
 #include "iceberg/avro_file.hpp"
 #include "iceberg/connector.hpp"
 #include "iceberg/manifests.hpp"

@@ -5,7 +5,7 @@
 #include <ranges>
 
 #include "common/tests/random_values.hpp"
-#include "data/inferred_types.hpp"
+#include "core/values/inferred_types.hpp"
 #include "fake_lake.hpp"
 #include "moldau/connect/decimal.hpp"
 

@@ -4,7 +4,7 @@
 #include <limits>
 
 #include "common/tests/scripted_server.hpp"
-#include "data/marked_times.hpp"
+#include "core/values/marked_times.hpp"
 #include "fake_lake.hpp"
 #include "iceberg/conversion.hpp"
 #include "iceberg/evolution.hpp"

@@ -4,7 +4,7 @@
 #include <cmath>
 
 #include "common/assert.hpp"
-#include "data/field_path.hpp"
+#include "core/values/field_path.hpp"
 
 namespace moldau::connectors::mongodb {
 namespace {

@@ -1,9 +1,9 @@
 #include "mongodb/bson/from_connect.hpp"
 
 #include "common/code_point.hpp"
-#include "data/calendar.hpp"
-#include "data/java_text.hpp"
-#include "data/marked_times.hpp"
+#include "core/values/calendar.hpp"
+#include "core/values/java_text.hpp"
+#include "core/values/marked_times.hpp"
 #include "moldau/connect/utf8.hpp"
 #include "mongodb/bson/json.hpp"
 #include "mongodb/bson/scalars.hpp"

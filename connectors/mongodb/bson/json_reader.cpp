@@ -1,7 +1,7 @@
 #include <algorithm>
 #include <functional>
 
-#include "data/written_numbers.hpp"
+#include "core/values/written_numbers.hpp"
 #include "moldau/connect/utf8.hpp"
 #include "mongodb/bson/json.hpp"
 #include "mongodb/bson/scalars.hpp"

@@ -1,8 +1,8 @@
 #include <cmath>
 
 #include "common/code_point.hpp"
-#include "data/base64.hpp"
-#include "data/java_text.hpp"
+#include "core/values/base64.hpp"
+#include "core/values/java_text.hpp"
 #include "moldau/connect/utf8.hpp"
 #include "mongodb/bson/json.hpp"
 #include "mongodb/bson/scalars.hpp"

@@ -8,8 +8,8 @@
 #include "common/assert.hpp"
 #include "common/code_point.hpp"
 #include "common/sql/times.hpp"
-#include "data/calendar.hpp"
-#include "data/java_pattern.hpp"
+#include "core/values/calendar.hpp"
+#include "core/values/java_pattern.hpp"
 
 namespace moldau::connectors::mongodb {
 

@@ -1,8 +1,8 @@
 #include "mongodb/bson/schema_inference.hpp"
 
-#include "data/copy_marks.hpp"
-#include "data/inferred_types.hpp"
-#include "data/logical_types.hpp"
+#include "core/values/copy_marks.hpp"
+#include "core/values/inferred_types.hpp"
+#include "core/values/logical_types.hpp"
 #include "moldau/connect/utf8.hpp"
 #include "mongodb/bson/scalars.hpp"
 

@@ -2,8 +2,8 @@
 
 #include <map>
 
-#include "data/base64.hpp"
-#include "data/json.hpp"
+#include "core/values/base64.hpp"
+#include "core/values/json.hpp"
 #include "mongodb/bson/scalars.hpp"
 
 namespace moldau::connectors::mongodb {

@@ -1,7 +1,7 @@
 #include "mongodb/client/connection_options.hpp"
 
 #include "common/sql/url_parameters.hpp"
-#include "data/percent_encoding.hpp"
+#include "core/values/percent_encoding.hpp"
 
 namespace moldau::connectors::mongodb {
 namespace {

@@ -5,8 +5,8 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
-#include "rt_asio/posix_file_system.hpp"
-#include "security/tls/key_store.hpp"
+#include "core/real_world/posix_file_system.hpp"
+#include "core/security/tls/key_store.hpp"
 
 namespace moldau::connectors::mongodb {
 

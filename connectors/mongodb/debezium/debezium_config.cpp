@@ -1,7 +1,7 @@
 #include "mongodb/debezium/debezium_config.hpp"
 
 #include "cdc/core/setting_rules.hpp"
-#include "data/percent_encoding.hpp"
+#include "core/values/percent_encoding.hpp"
 
 namespace moldau::connectors::mongodb {
 namespace {

@@ -2,8 +2,8 @@
 
 #include "cdc/core/record_writer.hpp"
 #include "common/task_note.hpp"
-#include "data/base64.hpp"
-#include "data/opt_in_settings.hpp"
+#include "core/values/base64.hpp"
+#include "core/values/opt_in_settings.hpp"
 #include "mongodb/bson/scalars.hpp"
 #include "mongodb/source/dotted_names.hpp"
 

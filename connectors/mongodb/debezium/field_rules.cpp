@@ -1,6 +1,6 @@
 #include "mongodb/debezium/field_rules.hpp"
 
-#include "data/field_path.hpp"
+#include "core/values/field_path.hpp"
 
 namespace moldau::connectors::mongodb {
 namespace {

@@ -1,6 +1,6 @@
 #pragma once
 
-#include "data/java_pattern.hpp"
+#include "core/values/java_pattern.hpp"
 #include "mongodb/client/setting_table.hpp"
 
 namespace moldau::connectors::mongodb {

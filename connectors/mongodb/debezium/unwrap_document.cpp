@@ -1,6 +1,6 @@
 #include "mongodb/debezium/unwrap_document.hpp"
 
-#include "data/opt_in_settings.hpp"
+#include "core/values/opt_in_settings.hpp"
 #include "mongodb/bson/to_connect.hpp"
 #include "mongodb/debezium/debezium_config.hpp"
 

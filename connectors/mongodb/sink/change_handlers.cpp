@@ -1,6 +1,6 @@
 #include "mongodb/sink/change_handlers.hpp"
 
-#include "data/placeholder.hpp"
+#include "core/values/placeholder.hpp"
 #include "mongodb/bson/json.hpp"
 #include "mongodb/bson/scalars.hpp"
 #include "mongodb/source/dotted_names.hpp"

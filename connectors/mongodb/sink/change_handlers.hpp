@@ -1,6 +1,6 @@
 #pragma once
 
-#include "data/placeholder.hpp"
+#include "core/values/placeholder.hpp"
 #include "mongodb/sink/record_writes.hpp"
 
 /// Turn change events into writes. Errors are `bad_data`.

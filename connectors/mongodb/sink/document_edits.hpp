@@ -2,7 +2,7 @@
 
 #include <span>
 
-#include "data/java_pattern.hpp"
+#include "core/values/java_pattern.hpp"
 #include "mongodb/bson/bson.hpp"
 
 /// The edits of the sink's post-processors. Each returns a new document.

@@ -1,8 +1,8 @@
 #include "mongodb/sink/record_writes.hpp"
 
 #include "common/calendar_types.hpp"
-#include "data/field_path.hpp"
-#include "data/unlikely_times.hpp"
+#include "core/values/field_path.hpp"
+#include "core/values/unlikely_times.hpp"
 #include "mongodb/bson/from_connect.hpp"
 #include "mongodb/bson/json.hpp"
 #include "mongodb/bson/scalars.hpp"

@@ -3,8 +3,8 @@
 #include "common/assert.hpp"
 #include "common/task_note.hpp"
 #include "common/topic_lookup.hpp"
-#include "data/backoff.hpp"
-#include "data/opt_in_settings.hpp"
+#include "core/values/backoff.hpp"
+#include "core/values/opt_in_settings.hpp"
 #include "mongodb/sink/topic_claims.hpp"
 
 namespace moldau::connectors::mongodb {

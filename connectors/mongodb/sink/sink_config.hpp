@@ -1,6 +1,6 @@
 #pragma once
 
-#include "data/placeholder.hpp"
+#include "core/values/placeholder.hpp"
 #include "mongodb/client/connection_options.hpp"
 #include "mongodb/sink/document_edits.hpp"
 

@@ -3,8 +3,8 @@
 #include <set>
 
 #include "common/assert.hpp"
-#include "data/backoff.hpp"
-#include "data/base64.hpp"
+#include "core/values/backoff.hpp"
+#include "core/values/base64.hpp"
 #include "mongodb/bson/scalars.hpp"
 #include "mongodb/source/dotted_names.hpp"
 #include "mongodb/source/oplog_history.hpp"

@@ -1,7 +1,7 @@
 #include "mongodb/source/source.hpp"
 
 #include "common/task_note.hpp"
-#include "data/opt_in_settings.hpp"
+#include "core/values/opt_in_settings.hpp"
 #include "mongodb/bson/to_connect.hpp"
 
 namespace moldau::connectors::mongodb {

@@ -2,7 +2,7 @@
 
 #include <set>
 
-#include "data/percent_encoding.hpp"
+#include "core/values/percent_encoding.hpp"
 #include "mongodb/bson/scalars.hpp"
 #include "mongodb/bson/to_connect.hpp"
 

@@ -2,7 +2,7 @@
 
 #include <map>
 
-#include "data/java_pattern.hpp"
+#include "core/values/java_pattern.hpp"
 #include "mongodb/client/setting_table.hpp"
 
 namespace moldau::connectors::mongodb {

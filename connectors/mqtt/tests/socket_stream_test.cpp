@@ -8,8 +8,8 @@
 
 #include <thread>
 
-#include "rt_asio/posix_file_system.hpp"
-#include "security/tls/handles.hpp"
+#include "core/real_world/posix_file_system.hpp"
+#include "core/security/tls/handles.hpp"
 #include "testing/certificates/certificates.hpp"
 
 namespace moldau::connectors::mqtt {

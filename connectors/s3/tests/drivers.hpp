@@ -11,7 +11,7 @@
 
 #include "../sink.hpp"
 #include "../source.hpp"
-#include "data/json.hpp"
+#include "core/values/json.hpp"
 #include "fake_store.hpp"
 #include "moldau/connect/test_worker.hpp"
 

@@ -3,8 +3,8 @@
 #include <gtest/gtest.h>
 
 #include "../avro_writer.hpp"
-#include "data/inferred_types.hpp"
-#include "data/json.hpp"
+#include "core/values/inferred_types.hpp"
+#include "core/values/json.hpp"
 #include "moldau/connect/decimal.hpp"
 
 namespace moldau::connectors::s3 {

@@ -4,7 +4,7 @@
 #include <limits>
 
 #include "common/tests/random_values.hpp"
-#include "data/written_numbers.hpp"
+#include "core/values/written_numbers.hpp"
 #include "drivers.hpp"
 
 namespace moldau::connectors::s3::testing {

@@ -2,8 +2,8 @@
 
 #include <gtest/gtest.h>
 
-#include "data/json.hpp"
-#include "data/written_numbers.hpp"
+#include "core/values/json.hpp"
+#include "core/values/written_numbers.hpp"
 
 namespace moldau::connectors::search {
 namespace {

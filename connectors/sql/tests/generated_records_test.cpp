@@ -7,7 +7,7 @@
 #include <limits>
 #include <random>
 
-#include "data/json.hpp"
+#include "core/values/json.hpp"
 #include "numbers.hpp"
 #include "pipeline.hpp"
 

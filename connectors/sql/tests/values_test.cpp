@@ -5,8 +5,8 @@
 #include <limits>
 #include <random>
 
-#include "data/json.hpp"
-#include "data/written_numbers.hpp"
+#include "core/values/json.hpp"
+#include "core/values/written_numbers.hpp"
 #include "moldau/connect/decimal.hpp"
 #include "numbers.hpp"
 #include "pipeline.hpp"

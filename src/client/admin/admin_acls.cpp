@@ -3,12 +3,12 @@
 #include <utility>
 
 #include "client/admin/admin_impl.hpp"
-#include "wire/protocol/create_acls_request.hpp"
-#include "wire/protocol/create_acls_response.hpp"
-#include "wire/protocol/delete_acls_request.hpp"
-#include "wire/protocol/delete_acls_response.hpp"
-#include "wire/protocol/describe_acls_request.hpp"
-#include "wire/protocol/describe_acls_response.hpp"
+#include "core/wire/protocol/create_acls_request.hpp"
+#include "core/wire/protocol/create_acls_response.hpp"
+#include "core/wire/protocol/delete_acls_request.hpp"
+#include "core/wire/protocol/delete_acls_response.hpp"
+#include "core/wire/protocol/describe_acls_request.hpp"
+#include "core/wire/protocol/describe_acls_response.hpp"
 
 namespace moldau::client {
 namespace {

@@ -2,20 +2,20 @@
 
 #include <iterator>
 
-#include "base/release.hpp"
-#include "base/topic_name.hpp"
+#include "core/base/release.hpp"
+#include "core/base/topic_name.hpp"
 #include "client/admin/admin_impl.hpp"
-#include "wire/protocol/api_versions_request.hpp"
-#include "wire/protocol/api_versions_response.hpp"
-#include "wire/protocol/describe_cluster_request.hpp"
-#include "wire/protocol/describe_cluster_response.hpp"
-#include "wire/protocol/describe_log_dirs_request.hpp"
-#include "wire/protocol/describe_log_dirs_response.hpp"
-#include "wire/protocol/describe_quorum_request.hpp"
-#include "wire/protocol/describe_quorum_response.hpp"
-#include "wire/protocol/update_features_request.hpp"
-#include "wire/protocol/update_features_response.hpp"
-#include "wire/tiering_status.hpp"
+#include "core/wire/protocol/api_versions_request.hpp"
+#include "core/wire/protocol/api_versions_response.hpp"
+#include "core/wire/protocol/describe_cluster_request.hpp"
+#include "core/wire/protocol/describe_cluster_response.hpp"
+#include "core/wire/protocol/describe_log_dirs_request.hpp"
+#include "core/wire/protocol/describe_log_dirs_response.hpp"
+#include "core/wire/protocol/describe_quorum_request.hpp"
+#include "core/wire/protocol/describe_quorum_response.hpp"
+#include "core/wire/protocol/update_features_request.hpp"
+#include "core/wire/protocol/update_features_response.hpp"
+#include "core/wire/tiering_status.hpp"
 
 namespace moldau::client {
 

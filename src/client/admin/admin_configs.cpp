@@ -1,12 +1,12 @@
 #include <charconv>
 
 #include "client/admin/admin_impl.hpp"
-#include "wire/protocol/describe_configs_request.hpp"
-#include "wire/protocol/describe_configs_response.hpp"
-#include "wire/protocol/incremental_alter_configs_request.hpp"
-#include "wire/protocol/incremental_alter_configs_response.hpp"
-#include "wire/protocol/list_config_resources_request.hpp"
-#include "wire/protocol/list_config_resources_response.hpp"
+#include "core/wire/protocol/describe_configs_request.hpp"
+#include "core/wire/protocol/describe_configs_response.hpp"
+#include "core/wire/protocol/incremental_alter_configs_request.hpp"
+#include "core/wire/protocol/incremental_alter_configs_response.hpp"
+#include "core/wire/protocol/list_config_resources_request.hpp"
+#include "core/wire/protocol/list_config_resources_response.hpp"
 
 namespace moldau::client {
 

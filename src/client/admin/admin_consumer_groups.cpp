@@ -4,8 +4,8 @@
 #include <algorithm>
 
 #include "client/admin/admin_impl.hpp"
-#include "wire/protocol/consumer_group_describe_request.hpp"
-#include "wire/protocol/consumer_group_describe_response.hpp"
+#include "core/wire/protocol/consumer_group_describe_request.hpp"
+#include "core/wire/protocol/consumer_group_describe_response.hpp"
 
 namespace moldau::client {
 namespace {

@@ -4,10 +4,10 @@
 
 #include "client/admin/admin_impl.hpp"
 #include "client/cluster/meaning.hpp"
-#include "wire/protocol/describe_topic_partitions_request.hpp"
-#include "wire/protocol/describe_topic_partitions_response.hpp"
-#include "wire/protocol/metadata_request.hpp"
-#include "wire/protocol/metadata_response.hpp"
+#include "core/wire/protocol/describe_topic_partitions_request.hpp"
+#include "core/wire/protocol/describe_topic_partitions_response.hpp"
+#include "core/wire/protocol/metadata_request.hpp"
+#include "core/wire/protocol/metadata_response.hpp"
 
 namespace moldau::client {
 

@@ -4,12 +4,12 @@
 #include <utility>
 
 #include "client/admin/admin_impl.hpp"
-#include "wire/protocol/add_raft_voter_request.hpp"
-#include "wire/protocol/add_raft_voter_response.hpp"
-#include "wire/protocol/remove_raft_voter_request.hpp"
-#include "wire/protocol/remove_raft_voter_response.hpp"
-#include "wire/protocol/unregister_broker_request.hpp"
-#include "wire/protocol/unregister_broker_response.hpp"
+#include "core/wire/protocol/add_raft_voter_request.hpp"
+#include "core/wire/protocol/add_raft_voter_response.hpp"
+#include "core/wire/protocol/remove_raft_voter_request.hpp"
+#include "core/wire/protocol/remove_raft_voter_response.hpp"
+#include "core/wire/protocol/unregister_broker_request.hpp"
+#include "core/wire/protocol/unregister_broker_response.hpp"
 
 namespace moldau::client {
 namespace {

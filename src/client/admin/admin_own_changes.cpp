@@ -7,7 +7,7 @@
 
 #include "client/admin/admin_impl.hpp"
 #include "client/time.hpp"
-#include "data/backoff.hpp"
+#include "core/values/backoff.hpp"
 
 /// An admin sees its own changes. A broker forwards a change to the controller and may respond before it has the new
 /// metadata itself. So a call ends only when the pinned broker, which serves the following reads, shows the change.

@@ -4,14 +4,14 @@
 
 #include "client/admin/admin_impl.hpp"
 #include "client/cluster/leader_calls.hpp"
-#include "wire/protocol/delete_records_request.hpp"
-#include "wire/protocol/delete_records_response.hpp"
-#include "wire/protocol/describe_producers_request.hpp"
-#include "wire/protocol/describe_producers_response.hpp"
-#include "wire/protocol/elect_leaders_request.hpp"
-#include "wire/protocol/elect_leaders_response.hpp"
-#include "wire/protocol/offset_for_leader_epoch_request.hpp"
-#include "wire/protocol/offset_for_leader_epoch_response.hpp"
+#include "core/wire/protocol/delete_records_request.hpp"
+#include "core/wire/protocol/delete_records_response.hpp"
+#include "core/wire/protocol/describe_producers_request.hpp"
+#include "core/wire/protocol/describe_producers_response.hpp"
+#include "core/wire/protocol/elect_leaders_request.hpp"
+#include "core/wire/protocol/elect_leaders_response.hpp"
+#include "core/wire/protocol/offset_for_leader_epoch_request.hpp"
+#include "core/wire/protocol/offset_for_leader_epoch_response.hpp"
 
 namespace moldau::client {
 

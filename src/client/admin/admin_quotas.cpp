@@ -1,10 +1,10 @@
 #include <utility>
 
 #include "client/admin/admin_impl.hpp"
-#include "wire/protocol/alter_client_quotas_request.hpp"
-#include "wire/protocol/alter_client_quotas_response.hpp"
-#include "wire/protocol/describe_client_quotas_request.hpp"
-#include "wire/protocol/describe_client_quotas_response.hpp"
+#include "core/wire/protocol/alter_client_quotas_request.hpp"
+#include "core/wire/protocol/alter_client_quotas_response.hpp"
+#include "core/wire/protocol/describe_client_quotas_request.hpp"
+#include "core/wire/protocol/describe_client_quotas_response.hpp"
 
 namespace moldau::client {
 namespace {

@@ -1,10 +1,10 @@
 #include <fmt/format.h>
 
 #include "client/admin/admin_impl.hpp"
-#include "wire/protocol/alter_partition_reassignments_request.hpp"
-#include "wire/protocol/alter_partition_reassignments_response.hpp"
-#include "wire/protocol/list_partition_reassignments_request.hpp"
-#include "wire/protocol/list_partition_reassignments_response.hpp"
+#include "core/wire/protocol/alter_partition_reassignments_request.hpp"
+#include "core/wire/protocol/alter_partition_reassignments_response.hpp"
+#include "core/wire/protocol/list_partition_reassignments_request.hpp"
+#include "core/wire/protocol/list_partition_reassignments_response.hpp"
 
 namespace moldau::client {
 

@@ -7,7 +7,7 @@
 #include "moldau/client/options.hpp"
 #include "moldau/core/result.hpp"
 #include "moldau/core/topic_partition.hpp"
-#include "wire/share_backlog.hpp"
+#include "core/wire/share_backlog.hpp"
 
 namespace moldau::client {
 

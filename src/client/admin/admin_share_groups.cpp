@@ -4,14 +4,14 @@
 #include <algorithm>
 
 #include "client/admin/admin_impl.hpp"
-#include "wire/protocol/alter_share_group_offsets_request.hpp"
-#include "wire/protocol/alter_share_group_offsets_response.hpp"
-#include "wire/protocol/delete_share_group_offsets_request.hpp"
-#include "wire/protocol/delete_share_group_offsets_response.hpp"
-#include "wire/protocol/describe_share_group_offsets_request.hpp"
-#include "wire/protocol/describe_share_group_offsets_response.hpp"
-#include "wire/protocol/share_group_describe_request.hpp"
-#include "wire/protocol/share_group_describe_response.hpp"
+#include "core/wire/protocol/alter_share_group_offsets_request.hpp"
+#include "core/wire/protocol/alter_share_group_offsets_response.hpp"
+#include "core/wire/protocol/delete_share_group_offsets_request.hpp"
+#include "core/wire/protocol/delete_share_group_offsets_response.hpp"
+#include "core/wire/protocol/describe_share_group_offsets_request.hpp"
+#include "core/wire/protocol/describe_share_group_offsets_response.hpp"
+#include "core/wire/protocol/share_group_describe_request.hpp"
+#include "core/wire/protocol/share_group_describe_response.hpp"
 
 namespace moldau::client {
 namespace {

@@ -5,8 +5,8 @@
 #include <map>
 
 #include "client/admin/admin_impl.hpp"
-#include "wire/protocol/streams_group_describe_request.hpp"
-#include "wire/protocol/streams_group_describe_response.hpp"
+#include "core/wire/protocol/streams_group_describe_request.hpp"
+#include "core/wire/protocol/streams_group_describe_response.hpp"
 
 namespace moldau::client {
 namespace {

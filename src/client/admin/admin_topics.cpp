@@ -5,14 +5,14 @@
 
 #include "client/admin/admin_impl.hpp"
 #include "client/cluster/meaning.hpp"
-#include "wire/protocol/create_partitions_request.hpp"
-#include "wire/protocol/create_partitions_response.hpp"
-#include "wire/protocol/create_topics_request.hpp"
-#include "wire/protocol/create_topics_response.hpp"
-#include "wire/protocol/delete_topics_request.hpp"
-#include "wire/protocol/delete_topics_response.hpp"
-#include "wire/protocol/metadata_request.hpp"
-#include "wire/protocol/metadata_response.hpp"
+#include "core/wire/protocol/create_partitions_request.hpp"
+#include "core/wire/protocol/create_partitions_response.hpp"
+#include "core/wire/protocol/create_topics_request.hpp"
+#include "core/wire/protocol/create_topics_response.hpp"
+#include "core/wire/protocol/delete_topics_request.hpp"
+#include "core/wire/protocol/delete_topics_response.hpp"
+#include "core/wire/protocol/metadata_request.hpp"
+#include "core/wire/protocol/metadata_response.hpp"
 
 namespace moldau::client {
 

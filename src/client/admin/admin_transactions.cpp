@@ -5,14 +5,14 @@
 #include <set>
 
 #include "client/admin/admin_impl.hpp"
-#include "wire/protocol/describe_transactions_request.hpp"
-#include "wire/protocol/describe_transactions_response.hpp"
-#include "wire/protocol/init_producer_id_request.hpp"
-#include "wire/protocol/init_producer_id_response.hpp"
-#include "wire/protocol/list_transactions_request.hpp"
-#include "wire/protocol/list_transactions_response.hpp"
-#include "wire/protocol/write_txn_markers_request.hpp"
-#include "wire/protocol/write_txn_markers_response.hpp"
+#include "core/wire/protocol/describe_transactions_request.hpp"
+#include "core/wire/protocol/describe_transactions_response.hpp"
+#include "core/wire/protocol/init_producer_id_request.hpp"
+#include "core/wire/protocol/init_producer_id_response.hpp"
+#include "core/wire/protocol/list_transactions_request.hpp"
+#include "core/wire/protocol/list_transactions_response.hpp"
+#include "core/wire/protocol/write_txn_markers_request.hpp"
+#include "core/wire/protocol/write_txn_markers_response.hpp"
 
 namespace moldau::client {
 

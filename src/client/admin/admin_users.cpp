@@ -9,11 +9,11 @@
 #include <utility>
 
 #include "client/admin/admin_impl.hpp"
-#include "security/sasl/scram_keys.hpp"
-#include "wire/protocol/alter_user_scram_credentials_request.hpp"
-#include "wire/protocol/alter_user_scram_credentials_response.hpp"
-#include "wire/protocol/describe_user_scram_credentials_request.hpp"
-#include "wire/protocol/describe_user_scram_credentials_response.hpp"
+#include "core/security/sasl/scram_keys.hpp"
+#include "core/wire/protocol/alter_user_scram_credentials_request.hpp"
+#include "core/wire/protocol/alter_user_scram_credentials_response.hpp"
+#include "core/wire/protocol/describe_user_scram_credentials_request.hpp"
+#include "core/wire/protocol/describe_user_scram_credentials_response.hpp"
 
 namespace moldau::client {
 namespace {

@@ -3,7 +3,7 @@
 #include <vector>
 
 #include "moldau/client/admin.hpp"
-#include "wire/directory_status.hpp"
+#include "core/wire/directory_status.hpp"
 
 namespace moldau::client {
 

@@ -1,7 +1,7 @@
 #pragma once
 
 #include "moldau/client/admin.hpp"
-#include "wire/node_report.hpp"
+#include "core/wire/node_report.hpp"
 
 namespace moldau::client {
 

@@ -6,17 +6,17 @@
 #include <algorithm>
 #include <charconv>
 
-#include "base/traffic_observer.hpp"
+#include "core/base/traffic_observer.hpp"
 #include "client/cluster/meaning.hpp"
 #include "client/cluster/security.hpp"
 #include "client/default_log.hpp"
 #include "client/guarded_log.hpp"
 #include "client/interceptors.hpp"
 #include "client/time.hpp"
-#include "data/backoff.hpp"
-#include "wire/protocol/find_coordinator_request.hpp"
-#include "wire/protocol/find_coordinator_response.hpp"
-#include "wire/protocol/metadata_request.hpp"
+#include "core/values/backoff.hpp"
+#include "core/wire/protocol/find_coordinator_request.hpp"
+#include "core/wire/protocol/find_coordinator_response.hpp"
+#include "core/wire/protocol/metadata_request.hpp"
 
 namespace moldau::client {
 

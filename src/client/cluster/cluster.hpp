@@ -15,11 +15,11 @@
 #include "client/cluster/retried_request.hpp"
 #include "moldau/client/options.hpp"
 #include "moldau/core/async.hpp"
-#include "peer/connection.hpp"
-#include "rt/event.hpp"
-#include "rt/spawn.hpp"
-#include "rt/task.hpp"
-#include "rt/world.hpp"
+#include "core/peer/connection.hpp"
+#include "core/rt/event.hpp"
+#include "core/rt/spawn.hpp"
+#include "core/rt/task.hpp"
+#include "core/rt/world.hpp"
 
 namespace moldau::client {
 

@@ -6,7 +6,7 @@
 #include "client/cluster/security.hpp"
 #include "client/default_log.hpp"
 #include "client/time.hpp"
-#include "data/backoff.hpp"
+#include "core/values/backoff.hpp"
 
 /// The cluster's connections: making them, choosing one, and reacting to failures.
 namespace moldau::client {

@@ -9,8 +9,8 @@
 
 #include "moldau/core/errc.hpp"
 #include "moldau/core/ids.hpp"
-#include "rt/transport.hpp"
-#include "wire/protocol/metadata_response.hpp"
+#include "core/rt/transport.hpp"
+#include "core/wire/protocol/metadata_response.hpp"
 
 namespace moldau::client {
 

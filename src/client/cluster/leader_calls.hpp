@@ -14,7 +14,7 @@
 #include "client/cluster/meaning.hpp"
 #include "client/concurrently.hpp"
 #include "moldau/client/admin.hpp"
-#include "rt/task.hpp"
+#include "core/rt/task.hpp"
 
 namespace moldau::client {
 

@@ -6,12 +6,12 @@
 
 #include "client/cluster/leader_calls.hpp"
 #include "client/cluster/meaning.hpp"
-#include "wire/protocol/list_offsets_request.hpp"
-#include "wire/protocol/list_offsets_response.hpp"
-#include "wire/protocol/offset_commit_request.hpp"
-#include "wire/protocol/offset_commit_response.hpp"
-#include "wire/protocol/offset_fetch_request.hpp"
-#include "wire/protocol/offset_fetch_response.hpp"
+#include "core/wire/protocol/list_offsets_request.hpp"
+#include "core/wire/protocol/list_offsets_response.hpp"
+#include "core/wire/protocol/offset_commit_request.hpp"
+#include "core/wire/protocol/offset_commit_response.hpp"
+#include "core/wire/protocol/offset_fetch_request.hpp"
+#include "core/wire/protocol/offset_fetch_response.hpp"
 
 namespace moldau::client {
 

@@ -10,7 +10,7 @@
 #include "client/cluster/leader_calls.hpp"
 #include "moldau/client/admin.hpp"
 #include "moldau/client/consumer.hpp"
-#include "rt/task.hpp"
+#include "core/rt/task.hpp"
 
 namespace moldau::client {
 

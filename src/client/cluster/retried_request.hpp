@@ -6,8 +6,8 @@
 
 #include "moldau/core/ids.hpp"
 #include "moldau/core/result.hpp"
-#include "peer/connection.hpp"
-#include "rt/task.hpp"
+#include "core/peer/connection.hpp"
+#include "core/rt/task.hpp"
 
 /// The arguments of `cluster::with_retries`, in a form that its loop can use without being a template.
 namespace moldau::client {

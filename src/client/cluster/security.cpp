@@ -8,8 +8,8 @@
 #include <utility>
 
 #include "client/known_properties.hpp"
-#include "security/sasl/client.hpp"
-#include "security/tls/context.hpp"
+#include "core/security/sasl/client.hpp"
+#include "core/security/tls/context.hpp"
 
 namespace moldau::client {
 namespace {

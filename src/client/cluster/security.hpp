@@ -7,10 +7,10 @@
 #include <vector>
 
 #include "moldau/client/options.hpp"
-#include "peer/security.hpp"
-#include "rt/file.hpp"
-#include "rt/task.hpp"
-#include "rt/world.hpp"
+#include "core/peer/security.hpp"
+#include "core/rt/file.hpp"
+#include "core/rt/task.hpp"
+#include "core/rt/world.hpp"
 
 namespace moldau::client {
 

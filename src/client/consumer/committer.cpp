@@ -6,11 +6,11 @@
 #include <initializer_list>
 #include <string_view>
 
-#include "base/assert.hpp"
+#include "core/base/assert.hpp"
 #include "client/cluster/offset_calls.hpp"
 #include "client/consumer/time_lookup.hpp"
 #include "client/time.hpp"
-#include "data/backoff.hpp"
+#include "core/values/backoff.hpp"
 
 namespace moldau::client {
 namespace {

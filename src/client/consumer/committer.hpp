@@ -14,8 +14,8 @@
 #include "client/consumer/consumer_partition.hpp"
 #include "client/group/member_session.hpp"
 #include "moldau/client/admin.hpp"
-#include "rt/event.hpp"
-#include "rt/spawn.hpp"
+#include "core/rt/event.hpp"
+#include "core/rt/spawn.hpp"
 
 namespace moldau::client {
 

@@ -2,8 +2,8 @@
 #include <utility>
 
 #include "client/consumer/consumer_impl.hpp"
-#include "wire/protocol/fetch_request.hpp"
-#include "wire/protocol/fetch_response.hpp"
+#include "core/wire/protocol/fetch_request.hpp"
+#include "core/wire/protocol/fetch_response.hpp"
 
 namespace moldau::client {
 

@@ -7,8 +7,8 @@
 #include "client/cluster/offset_calls.hpp"
 #include "client/consumer/consumer_impl.hpp"
 #include "client/default_log.hpp"
-#include "data/backoff.hpp"
-#include "wire/protocol/fetch_request.hpp"
+#include "core/values/backoff.hpp"
+#include "core/wire/protocol/fetch_request.hpp"
 
 namespace moldau::client {
 

@@ -25,11 +25,11 @@
 #include "client/group/group_protocol.hpp"
 #include "client/group/group_session.hpp"
 #include "client/runtime.hpp"
-#include "data/java_pattern.hpp"
+#include "core/values/java_pattern.hpp"
 #include "moldau/client/admin.hpp"
 #include "moldau/client/consumer.hpp"
-#include "rt/event.hpp"
-#include "rt/spawn.hpp"
+#include "core/rt/event.hpp"
+#include "core/rt/spawn.hpp"
 
 namespace moldau::client {
 

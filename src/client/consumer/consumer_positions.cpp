@@ -7,8 +7,8 @@
 #include "client/consumer/consumer_impl.hpp"
 #include "client/consumer/time_lookup.hpp"
 #include "client/default_log.hpp"
-#include "wire/protocol/offset_for_leader_epoch_request.hpp"
-#include "wire/protocol/offset_for_leader_epoch_response.hpp"
+#include "core/wire/protocol/offset_for_leader_epoch_request.hpp"
+#include "core/wire/protocol/offset_for_leader_epoch_response.hpp"
 
 namespace moldau::client {
 

@@ -3,8 +3,8 @@
 #include <algorithm>
 
 #include "client/consumer/consumer_impl.hpp"
-#include "wire/protocol/describe_groups_request.hpp"
-#include "wire/protocol/describe_groups_response.hpp"
+#include "core/wire/protocol/describe_groups_request.hpp"
+#include "core/wire/protocol/describe_groups_response.hpp"
 
 /// A static member of a classic group gets its predecessor's assignment without a round (KIP-345). So nobody assigns a
 /// topic that it has added to its subscription, or partitions that were added while the leader restarted. The member

@@ -7,8 +7,8 @@
 #include "moldau/core/errc.hpp"
 #include "moldau/core/ids.hpp"
 #include "moldau/core/result.hpp"
-#include "wire/protocol/fetch_response.hpp"
-#include "wire/reader.hpp"
+#include "core/wire/protocol/fetch_response.hpp"
+#include "core/wire/reader.hpp"
 
 namespace moldau::client {
 

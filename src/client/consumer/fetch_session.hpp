@@ -9,7 +9,7 @@
 #include "moldau/core/errc.hpp"
 #include "moldau/core/ids.hpp"
 #include "moldau/core/topic_partition.hpp"
-#include "wire/protocol/fetch_request.hpp"
+#include "core/wire/protocol/fetch_request.hpp"
 
 namespace moldau::client {
 

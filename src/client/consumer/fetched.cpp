@@ -7,9 +7,9 @@
 #include <exception>
 #include <utility>
 
-#include "wire/decompression_limit.hpp"
-#include "wire/record_control.hpp"
-#include "wire/record_reader.hpp"
+#include "core/wire/decompression_limit.hpp"
+#include "core/wire/record_control.hpp"
+#include "core/wire/record_reader.hpp"
 
 namespace moldau::client {
 

@@ -2,7 +2,7 @@
 
 #include <cstddef>
 
-#include "rt/world.hpp"
+#include "core/rt/world.hpp"
 
 namespace moldau::client {
 

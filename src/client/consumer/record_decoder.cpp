@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "wire/record_varint.hpp"
+#include "core/wire/record_varint.hpp"
 
 namespace moldau::client {
 namespace {

@@ -7,7 +7,7 @@
 #include "moldau/core/bytes.hpp"
 #include "moldau/core/ids.hpp"
 #include "moldau/core/record.hpp"
-#include "wire/record_batch.hpp"
+#include "core/wire/record_batch.hpp"
 
 namespace moldau::client {
 

@@ -11,7 +11,7 @@
 
 #include "client/consumer/consumer_partition.hpp"
 #include "client/group/member_session.hpp"
-#include "data/java_pattern.hpp"
+#include "core/values/java_pattern.hpp"
 #include "moldau/client/consumer.hpp"
 
 namespace moldau::client {

@@ -1,1 +1,1 @@
-moldau_library(client_factory DEPS client rt_asio)
+moldau_library(client_factory DEPS client real_world)

@@ -9,9 +9,9 @@
 #include "client/cluster/security.hpp"
 #include "client/guarded_log.hpp"
 #include "client/runtime.hpp"
-#include "rt_asio/loop_thread.hpp"
-#include "rt_asio/posix_file_system.hpp"
-#include "rt_asio/signal_safe_post.hpp"
+#include "core/real_world/loop_thread.hpp"
+#include "core/real_world/posix_file_system.hpp"
+#include "core/real_world/signal_safe_post.hpp"
 
 namespace moldau::client {
 namespace {

@@ -8,8 +8,8 @@
 
 #include "client/default_log.hpp"
 #include "client/time.hpp"
-#include "data/backoff.hpp"
-#include "wire/protocol/consumer_group_heartbeat_request.hpp"
+#include "core/values/backoff.hpp"
+#include "core/wire/protocol/consumer_group_heartbeat_request.hpp"
 
 namespace moldau::client {
 namespace {

@@ -10,7 +10,7 @@
 
 #include "client/cluster/cluster.hpp"
 #include "client/group/member_session.hpp"
-#include "wire/protocol/consumer_group_heartbeat_response.hpp"
+#include "core/wire/protocol/consumer_group_heartbeat_response.hpp"
 
 namespace moldau::client {
 

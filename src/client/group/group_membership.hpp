@@ -7,7 +7,7 @@
 
 #include "moldau/core/errc.hpp"
 #include "moldau/core/result.hpp"
-#include "rt/world.hpp"
+#include "core/rt/world.hpp"
 
 namespace moldau::client {
 

@@ -4,9 +4,9 @@
 #include <map>
 #include <optional>
 
-#include "bytes/endian.hpp"
-#include "wire/protocol/consumer_protocol_assignment.hpp"
-#include "wire/protocol/consumer_protocol_subscription.hpp"
+#include "core/bytes/endian.hpp"
+#include "core/wire/protocol/consumer_protocol_assignment.hpp"
+#include "core/wire/protocol/consumer_protocol_subscription.hpp"
 
 namespace moldau::client {
 

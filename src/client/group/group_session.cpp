@@ -8,13 +8,13 @@
 #include "client/guarded_log.hpp"
 #include "client/interceptors.hpp"
 #include "client/time.hpp"
-#include "wire/protocol/heartbeat_request.hpp"
-#include "wire/protocol/heartbeat_response.hpp"
-#include "wire/protocol/join_group_request.hpp"
-#include "wire/protocol/leave_group_request.hpp"
-#include "wire/protocol/leave_group_response.hpp"
-#include "wire/protocol/sync_group_request.hpp"
-#include "wire/protocol/sync_group_response.hpp"
+#include "core/wire/protocol/heartbeat_request.hpp"
+#include "core/wire/protocol/heartbeat_response.hpp"
+#include "core/wire/protocol/join_group_request.hpp"
+#include "core/wire/protocol/leave_group_request.hpp"
+#include "core/wire/protocol/leave_group_response.hpp"
+#include "core/wire/protocol/sync_group_request.hpp"
+#include "core/wire/protocol/sync_group_response.hpp"
 
 namespace moldau::client {
 

@@ -13,10 +13,10 @@
 #include "client/group/member_session.hpp"
 #include "moldau/client/assignor.hpp"
 #include "moldau/client/group_member.hpp"
-#include "rt/event.hpp"
-#include "rt/spawn.hpp"
-#include "rt/task.hpp"
-#include "wire/protocol/join_group_response.hpp"
+#include "core/rt/event.hpp"
+#include "core/rt/spawn.hpp"
+#include "core/rt/task.hpp"
+#include "core/wire/protocol/join_group_response.hpp"
 
 namespace moldau::client {
 

@@ -8,9 +8,9 @@
 
 #include "client/group/group_membership.hpp"
 #include "moldau/client/group_metadata.hpp"
-#include "rt/event.hpp"
-#include "rt/spawn.hpp"
-#include "rt/task.hpp"
+#include "core/rt/event.hpp"
+#include "core/rt/spawn.hpp"
+#include "core/rt/task.hpp"
 
 namespace moldau::client {
 

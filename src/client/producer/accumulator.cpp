@@ -5,8 +5,8 @@
 #include <algorithm>
 #include <limits>
 
-#include "wire/record_batch.hpp"
-#include "wire/record_reader.hpp"
+#include "core/wire/record_batch.hpp"
+#include "core/wire/record_reader.hpp"
 
 namespace moldau::client {
 

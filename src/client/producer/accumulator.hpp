@@ -11,7 +11,7 @@
 
 #include "client/producer/producer_batch.hpp"
 #include "moldau/core/result.hpp"
-#include "wire/compression.hpp"
+#include "core/wire/compression.hpp"
 
 namespace moldau::client {
 

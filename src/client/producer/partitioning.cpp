@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <array>
 
-#include "bytes/murmur2.hpp"
+#include "core/bytes/murmur2.hpp"
 
 namespace moldau::client {
 

@@ -12,8 +12,8 @@
 #include "moldau/core/async.hpp"
 #include "moldau/core/bytes.hpp"
 #include "moldau/core/ids.hpp"
-#include "rt/world.hpp"
-#include "wire/batch_builder.hpp"
+#include "core/rt/world.hpp"
+#include "core/wire/batch_builder.hpp"
 
 namespace moldau::client {
 

@@ -16,10 +16,10 @@
 #include "client/producer/producer_topics.hpp"
 #include "client/runtime.hpp"
 #include "moldau/client/producer.hpp"
-#include "rt/event.hpp"
-#include "rt/spawn.hpp"
-#include "wire/protocol/produce_request.hpp"
-#include "wire/protocol/produce_response.hpp"
+#include "core/rt/event.hpp"
+#include "core/rt/spawn.hpp"
+#include "core/wire/protocol/produce_request.hpp"
+#include "core/wire/protocol/produce_response.hpp"
 
 namespace moldau::client {
 

@@ -8,8 +8,8 @@
 #include "client/interceptors.hpp"
 #include "client/producer/producer_impl.hpp"
 #include "client/time.hpp"
-#include "wire/protocol/init_producer_id_request.hpp"
-#include "wire/protocol/init_producer_id_response.hpp"
+#include "core/wire/protocol/init_producer_id_request.hpp"
+#include "core/wire/protocol/init_producer_id_response.hpp"
 
 namespace moldau::client {
 

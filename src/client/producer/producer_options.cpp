@@ -4,7 +4,7 @@
 
 #include "client/property_reader.hpp"
 #include "moldau/client/producer.hpp"
-#include "wire/compression.hpp"
+#include "core/wire/compression.hpp"
 
 namespace moldau::client {
 

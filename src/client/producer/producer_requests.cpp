@@ -2,16 +2,16 @@
 
 #include <algorithm>
 
-#include "base/release.hpp"
+#include "core/base/release.hpp"
 #include "client/cluster/meaning.hpp"
 #include "client/default_log.hpp"
 #include "client/producer/producer_impl.hpp"
 #include "client/time.hpp"
 #include "client/transactions/producer_transactions.hpp"
-#include "data/backoff.hpp"
-#include "wire/protocol/api_versions_request.hpp"
-#include "wire/protocol/api_versions_response.hpp"
-#include "wire/protocol/produce_response.hpp"
+#include "core/values/backoff.hpp"
+#include "core/wire/protocol/api_versions_request.hpp"
+#include "core/wire/protocol/api_versions_response.hpp"
+#include "core/wire/protocol/produce_response.hpp"
 
 namespace moldau::client {
 

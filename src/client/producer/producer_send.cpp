@@ -8,7 +8,7 @@
 #include "client/producer/producer_impl.hpp"
 #include "client/time.hpp"
 #include "client/transactions/producer_transactions.hpp"
-#include "wire/batch_builder.hpp"
+#include "core/wire/batch_builder.hpp"
 
 namespace moldau::client {
 

@@ -14,7 +14,7 @@
 
 #include "client/producer/accumulator.hpp"
 #include "client/producer/partitioning.hpp"
-#include "rt/world.hpp"
+#include "core/rt/world.hpp"
 
 namespace moldau::client {
 

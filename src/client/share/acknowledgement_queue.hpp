@@ -6,8 +6,8 @@
 #include <vector>
 
 #include "moldau/core/topic_partition.hpp"
-#include "rt/world.hpp"
-#include "wire/protocol/share_acknowledge_request.hpp"
+#include "core/rt/world.hpp"
+#include "core/wire/protocol/share_acknowledge_request.hpp"
 
 namespace moldau::client {
 

@@ -9,7 +9,7 @@
 #include "client/consumer/fetched.hpp"
 #include "client/share/acknowledgement_queue.hpp"
 #include "moldau/client/share_consumer.hpp"
-#include "wire/protocol/share_fetch_response.hpp"
+#include "core/wire/protocol/share_fetch_response.hpp"
 
 namespace moldau::client {
 

@@ -4,7 +4,7 @@
 #include <cstdint>
 
 #include "client/cluster/cluster.hpp"
-#include "data/backoff.hpp"
+#include "core/values/backoff.hpp"
 
 namespace moldau::client {
 

@@ -3,11 +3,11 @@
 
 #include <algorithm>
 
-#include "base/assert.hpp"
+#include "core/base/assert.hpp"
 #include "client/share/share_consumer_impl.hpp"
 #include "client/time.hpp"
-#include "wire/protocol/share_acknowledge_response.hpp"
-#include "wire/protocol/share_fetch_request.hpp"
+#include "core/wire/protocol/share_acknowledge_response.hpp"
+#include "core/wire/protocol/share_fetch_request.hpp"
 
 namespace moldau::client {
 namespace {

@@ -6,8 +6,8 @@
 #include <array>
 
 #include "client/time.hpp"
-#include "wire/protocol/share_group_heartbeat_request.hpp"
-#include "wire/protocol/share_group_heartbeat_response.hpp"
+#include "core/wire/protocol/share_group_heartbeat_request.hpp"
+#include "core/wire/protocol/share_group_heartbeat_response.hpp"
 
 namespace moldau::client {
 namespace {

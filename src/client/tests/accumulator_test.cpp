@@ -4,8 +4,8 @@
 
 #include <set>
 
-#include "wire/record_batch.hpp"
-#include "wire/record_reader.hpp"
+#include "core/wire/record_batch.hpp"
+#include "core/wire/record_reader.hpp"
 
 namespace moldau::client {
 namespace {

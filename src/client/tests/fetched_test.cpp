@@ -4,7 +4,7 @@
 
 #include <cstring>
 
-#include "wire/batch_builder.hpp"
+#include "core/wire/batch_builder.hpp"
 
 namespace moldau::client {
 namespace {

@@ -4,15 +4,15 @@
 #include <string>
 #include <vector>
 
-#include "bytes/endian.hpp"
-#include "peer/frame_reader.hpp"
-#include "rt/spawn.hpp"
+#include "core/bytes/endian.hpp"
+#include "core/peer/frame_reader.hpp"
+#include "core/rt/spawn.hpp"
 #include "testing/sim/simulator.hpp"
-#include "wire/protocol/api_versions_request.hpp"
-#include "wire/protocol/api_versions_response.hpp"
-#include "wire/protocol/metadata_request.hpp"
-#include "wire/protocol/metadata_response.hpp"
-#include "wire/writer.hpp"
+#include "core/wire/protocol/api_versions_request.hpp"
+#include "core/wire/protocol/api_versions_response.hpp"
+#include "core/wire/protocol/metadata_request.hpp"
+#include "core/wire/protocol/metadata_response.hpp"
+#include "core/wire/writer.hpp"
 
 namespace moldau::client {
 

@@ -8,21 +8,21 @@
 #include <string>
 #include <vector>
 
-#include "peer/frame_reader.hpp"
-#include "rt/event.hpp"
-#include "rt/spawn.hpp"
-#include "rt/task.hpp"
+#include "core/peer/frame_reader.hpp"
+#include "core/rt/event.hpp"
+#include "core/rt/spawn.hpp"
+#include "core/rt/task.hpp"
 #include "testing/sim/simulator.hpp"
-#include "wire/protocol/api_keys.hpp"
-#include "wire/protocol/api_versions_response.hpp"
-#include "wire/protocol/init_producer_id_response.hpp"
-#include "wire/protocol/metadata_request.hpp"
-#include "wire/protocol/metadata_response.hpp"
-#include "wire/protocol/produce_request.hpp"
-#include "wire/protocol/produce_response.hpp"
-#include "wire/protocol/request_header.hpp"
-#include "wire/record_batch.hpp"
-#include "wire/record_reader.hpp"
+#include "core/wire/protocol/api_keys.hpp"
+#include "core/wire/protocol/api_versions_response.hpp"
+#include "core/wire/protocol/init_producer_id_response.hpp"
+#include "core/wire/protocol/metadata_request.hpp"
+#include "core/wire/protocol/metadata_response.hpp"
+#include "core/wire/protocol/produce_request.hpp"
+#include "core/wire/protocol/produce_response.hpp"
+#include "core/wire/protocol/request_header.hpp"
+#include "core/wire/record_batch.hpp"
+#include "core/wire/record_reader.hpp"
 
 namespace moldau::client {
 

@@ -4,22 +4,22 @@
 
 #include <algorithm>
 
-#include "base/release.hpp"
+#include "core/base/release.hpp"
 #include "client/cluster/leader_calls.hpp"
 #include "client/time.hpp"
-#include "data/backoff.hpp"
-#include "wire/protocol/add_offsets_to_txn_request.hpp"
-#include "wire/protocol/add_offsets_to_txn_response.hpp"
-#include "wire/protocol/add_partitions_to_txn_request.hpp"
-#include "wire/protocol/add_partitions_to_txn_response.hpp"
-#include "wire/protocol/api_versions_request.hpp"
-#include "wire/protocol/api_versions_response.hpp"
-#include "wire/protocol/end_txn_request.hpp"
-#include "wire/protocol/end_txn_response.hpp"
-#include "wire/protocol/init_producer_id_request.hpp"
-#include "wire/protocol/init_producer_id_response.hpp"
-#include "wire/protocol/txn_offset_commit_request.hpp"
-#include "wire/protocol/txn_offset_commit_response.hpp"
+#include "core/values/backoff.hpp"
+#include "core/wire/protocol/add_offsets_to_txn_request.hpp"
+#include "core/wire/protocol/add_offsets_to_txn_response.hpp"
+#include "core/wire/protocol/add_partitions_to_txn_request.hpp"
+#include "core/wire/protocol/add_partitions_to_txn_response.hpp"
+#include "core/wire/protocol/api_versions_request.hpp"
+#include "core/wire/protocol/api_versions_response.hpp"
+#include "core/wire/protocol/end_txn_request.hpp"
+#include "core/wire/protocol/end_txn_response.hpp"
+#include "core/wire/protocol/init_producer_id_request.hpp"
+#include "core/wire/protocol/init_producer_id_response.hpp"
+#include "core/wire/protocol/txn_offset_commit_request.hpp"
+#include "core/wire/protocol/txn_offset_commit_response.hpp"
 
 namespace moldau::client {
 

@@ -4,9 +4,9 @@
 
 #include "connect/converters/checked_settings.hpp"
 #include "connect/converters/registry_converter.hpp"
-#include "data/logical_types.hpp"
+#include "core/values/logical_types.hpp"
 #include "moldau/connect/connector.hpp"
-#include "records/schema_resolver.hpp"
+#include "sql/records/schema_resolver.hpp"
 
 namespace moldau::connect {
 

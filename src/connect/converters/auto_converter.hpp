@@ -10,7 +10,7 @@
 #include "connect/converters/json_converter.hpp"
 #include "connect/converters/protobuf_wrappers.hpp"
 #include "connect/converters/record_converter.hpp"
-#include "records/reader.hpp"
+#include "sql/records/reader.hpp"
 
 namespace moldau::connect {
 

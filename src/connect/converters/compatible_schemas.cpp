@@ -5,9 +5,9 @@
 #include <utility>
 #include <vector>
 
-#include "schema/formats/avro_decimals.hpp"
-#include "schema/formats/exact_values.hpp"
-#include "schema/formats/protobuf_successor.hpp"
+#include "core/schema/formats/avro_decimals.hpp"
+#include "core/schema/formats/exact_values.hpp"
+#include "core/schema/formats/protobuf_successor.hpp"
 
 namespace moldau::connect {
 namespace {

@@ -6,12 +6,12 @@
 #include <utility>
 
 #include "connect/converters/checked_settings.hpp"
-#include "data/base64.hpp"
-#include "data/java_text.hpp"
-#include "data/json.hpp"
-#include "data/logical_types.hpp"
-#include "data/quick_typed_json.hpp"
-#include "data/typed_json.hpp"
+#include "core/values/base64.hpp"
+#include "core/values/java_text.hpp"
+#include "core/values/json.hpp"
+#include "core/values/logical_types.hpp"
+#include "core/values/quick_typed_json.hpp"
+#include "core/values/typed_json.hpp"
 #include "moldau/connect/connector.hpp"
 
 namespace moldau::connect {

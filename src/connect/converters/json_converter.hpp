@@ -7,8 +7,8 @@
 #include <utility>
 
 #include "connect/converters/lending_converter.hpp"
-#include "data/envelope.hpp"
-#include "data/quick_json_reader.hpp"
+#include "core/values/envelope.hpp"
+#include "core/values/quick_json_reader.hpp"
 
 namespace moldau::connect {
 

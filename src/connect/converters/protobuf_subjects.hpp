@@ -3,7 +3,7 @@
 #include <cstdint>
 #include <string>
 
-#include "schema/formats/schema_cache.hpp"
+#include "core/schema/formats/schema_cache.hpp"
 
 /// A Protobuf converter can describe its data in two ways that aren't compatible: see
 /// `alternative_protobuf_definition`. It continues with the one that its subject has.

@@ -10,10 +10,10 @@
 #include "connect/data/leaf_walk.hpp"
 #include "moldau/connect/connector.hpp"
 #include "moldau/schema/framing.hpp"
-#include "schema/definitions.hpp"
-#include "schema/formats/variants.hpp"
-#include "schema/original_names.hpp"
-#include "security/tls/settings.hpp"
+#include "core/schema/definitions.hpp"
+#include "core/schema/formats/variants.hpp"
+#include "core/schema/original_names.hpp"
+#include "core/security/tls/settings.hpp"
 
 namespace moldau::connect {
 namespace {

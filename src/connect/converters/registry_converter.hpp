@@ -9,7 +9,7 @@
 #include <utility>
 
 #include "connect/converters/record_converter.hpp"
-#include "records/schema_resolver.hpp"
+#include "sql/records/schema_resolver.hpp"
 
 namespace moldau::connect {
 

@@ -6,8 +6,8 @@
 
 #include "connect/converters/checked_settings.hpp"
 #include "connect/data/guess.hpp"
-#include "data/java_text.hpp"
-#include "data/numbers.hpp"
+#include "core/values/java_text.hpp"
+#include "core/values/numbers.hpp"
 #include "moldau/connect/connector.hpp"
 #include "moldau/connect/decimal.hpp"
 #include "moldau/connect/utf8.hpp"

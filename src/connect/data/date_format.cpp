@@ -8,7 +8,7 @@
 #include <span>
 #include <utility>
 
-#include "data/calendar.hpp"
+#include "core/values/calendar.hpp"
 #include "moldau/connect/connector.hpp"
 
 namespace moldau::connect {

@@ -7,9 +7,9 @@
 #include <string>
 #include <vector>
 
-#include "data/base64.hpp"
-#include "data/inferred_types.hpp"
-#include "data/marked_times.hpp"
+#include "core/values/base64.hpp"
+#include "core/values/inferred_types.hpp"
+#include "core/values/marked_times.hpp"
 #include "moldau/connect/decimal.hpp"
 
 namespace moldau::connect {

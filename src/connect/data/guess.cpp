@@ -6,11 +6,11 @@
 #include <optional>
 
 #include "connect/data/date_format.hpp"
-#include "data/base64.hpp"
-#include "data/calendar.hpp"
-#include "data/java_text.hpp"
-#include "data/json.hpp"
-#include "data/numbers.hpp"
+#include "core/values/base64.hpp"
+#include "core/values/calendar.hpp"
+#include "core/values/java_text.hpp"
+#include "core/values/json.hpp"
+#include "core/values/numbers.hpp"
 #include "moldau/connect/decimal.hpp"
 
 namespace moldau::connect {

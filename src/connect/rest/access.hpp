@@ -6,8 +6,8 @@
 #include <vector>
 
 #include "connect/worker_config.hpp"
-#include "http/server.hpp"
-#include "rt/world.hpp"
+#include "core/http/server.hpp"
+#include "core/rt/world.hpp"
 
 namespace moldau::connect {
 

@@ -4,10 +4,10 @@
 #include <string>
 #include <string_view>
 
-#include "base/log.hpp"
+#include "core/base/log.hpp"
 #include "connect/stores/statuses.hpp"
 #include "connect/validation.hpp"
-#include "http/message.hpp"
+#include "core/http/message.hpp"
 
 /// Between REST's JSON and what the worker has.
 namespace moldau::connect {

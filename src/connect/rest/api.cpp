@@ -9,7 +9,7 @@
 #include "connect/edition.hpp"
 #include "connect/rest/answers.hpp"
 #include "connect/rest/json_body.hpp"
-#include "data/percent_encoding.hpp"
+#include "core/values/percent_encoding.hpp"
 
 namespace moldau::connect {
 

@@ -6,11 +6,11 @@
 #include <set>
 #include <string>
 
-#include "base/metrics.hpp"
+#include "core/base/metrics.hpp"
 #include "connect/herder.hpp"
 #include "connect/rest/access.hpp"
 #include "connect/validation.hpp"
-#include "http/server.hpp"
+#include "core/http/server.hpp"
 #include "moldau/client/admin.hpp"
 
 namespace moldau::connect {

@@ -11,9 +11,9 @@
 
 #include "connect/rest/answers.hpp"
 #include "connect/rest/json_body.hpp"
-#include "data/base64.hpp"
-#include "data/percent_encoding.hpp"
-#include "security/sasl/scram_keys.hpp"
+#include "core/values/base64.hpp"
+#include "core/values/percent_encoding.hpp"
+#include "core/security/sasl/scram_keys.hpp"
 
 namespace moldau::connect {
 namespace {

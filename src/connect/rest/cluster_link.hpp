@@ -10,9 +10,9 @@
 #include "connect/rest/access.hpp"
 #include "connect/rest/security.hpp"
 #include "connect/stores/topic_stores.hpp"
-#include "http/client.hpp"
-#include "http/server.hpp"
-#include "rt/world.hpp"
+#include "core/http/client.hpp"
+#include "core/http/server.hpp"
+#include "core/rt/world.hpp"
 
 namespace moldau::connect {
 

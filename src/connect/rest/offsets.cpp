@@ -9,7 +9,7 @@
 #include "connect/rest/api.hpp"
 #include "connect/sink_inspector.hpp"
 #include "connect/tasks/topic_ids.hpp"
-#include "data/json.hpp"
+#include "core/values/json.hpp"
 
 namespace moldau::connect {
 namespace {

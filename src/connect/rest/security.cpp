@@ -6,10 +6,10 @@
 #include <string>
 #include <utility>
 
-#include "config/users_file.hpp"
-#include "security/basic_login.hpp"
-#include "security/sasl/jaas.hpp"
-#include "security/tls/https.hpp"
+#include "core/config/users_file.hpp"
+#include "core/security/basic_login.hpp"
+#include "core/security/sasl/jaas.hpp"
+#include "core/security/tls/https.hpp"
 
 namespace moldau::connect {
 namespace {

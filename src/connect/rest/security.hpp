@@ -4,10 +4,10 @@
 #include <string_view>
 
 #include "connect/worker_config.hpp"
-#include "http/login.hpp"
-#include "http/secure_layer.hpp"
-#include "rt/world.hpp"
-#include "security/basic_auth.hpp"
+#include "core/http/login.hpp"
+#include "core/http/secure_layer.hpp"
+#include "core/rt/world.hpp"
+#include "core/security/basic_auth.hpp"
 
 namespace moldau::connect {
 

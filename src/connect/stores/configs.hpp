@@ -9,7 +9,7 @@
 
 #include "moldau/connect/config.hpp"
 #include "moldau/core/result.hpp"
-#include "rt/task.hpp"
+#include "core/rt/task.hpp"
 
 namespace moldau::connect {
 

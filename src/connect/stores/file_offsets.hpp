@@ -3,8 +3,8 @@
 #include <string>
 
 #include "connect/stores/offsets.hpp"
-#include "rt/event.hpp"
-#include "rt/world.hpp"
+#include "core/rt/event.hpp"
+#include "core/rt/world.hpp"
 
 namespace moldau::connect {
 

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <cstdint>
 
-#include "data/json.hpp"
+#include "core/values/json.hpp"
 
 namespace moldau::connect {
 namespace {

@@ -11,7 +11,7 @@
 
 #include "moldau/connect/value.hpp"
 #include "moldau/core/result.hpp"
-#include "rt/task.hpp"
+#include "core/rt/task.hpp"
 
 namespace moldau::connect {
 

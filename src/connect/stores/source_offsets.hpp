@@ -8,8 +8,8 @@
 
 #include "connect/stores/offsets.hpp"
 #include "connect/worker_config.hpp"
-#include "rt/event.hpp"
-#include "rt/world.hpp"
+#include "core/rt/event.hpp"
+#include "core/rt/world.hpp"
 
 namespace moldau::connect {
 

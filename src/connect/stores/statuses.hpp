@@ -8,8 +8,8 @@
 #include <string_view>
 
 #include "connect/tasks/environment.hpp"
-#include "rt/task.hpp"
-#include "rt/world.hpp"
+#include "core/rt/task.hpp"
+#include "core/rt/world.hpp"
 
 namespace moldau::connect {
 

@@ -11,9 +11,9 @@
 #include "moldau/client/admin.hpp"
 #include "moldau/client/consumer.hpp"
 #include "moldau/client/producer.hpp"
-#include "rt/event.hpp"
-#include "rt/spawn.hpp"
-#include "rt/world.hpp"
+#include "core/rt/event.hpp"
+#include "core/rt/spawn.hpp"
+#include "core/rt/world.hpp"
 
 namespace moldau::connect {
 

@@ -13,7 +13,7 @@
 #include "connect/transforms/marked_deletions.hpp"
 #include "connect/transforms/surprises.hpp"
 #include "connect/transforms/tombstones.hpp"
-#include "data/opt_in_settings.hpp"
+#include "core/values/opt_in_settings.hpp"
 #include "moldau/connect/drop.hpp"
 
 namespace moldau::connect {

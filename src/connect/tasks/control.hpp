@@ -9,7 +9,7 @@
 #include <string>
 #include <string_view>
 
-#include "base/log.hpp"
+#include "core/base/log.hpp"
 #include "moldau/connect/connector.hpp"
 
 namespace moldau::connect {

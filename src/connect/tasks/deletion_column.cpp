@@ -6,8 +6,8 @@
 #include <vector>
 
 #include "connect/transforms/marked_deletions.hpp"
-#include "data/json.hpp"
-#include "records/json_types.hpp"
+#include "core/values/json.hpp"
+#include "sql/records/json_types.hpp"
 
 namespace moldau::connect {
 namespace {

@@ -10,7 +10,7 @@
 #include <utility>
 #include <vector>
 
-#include "base/log.hpp"
+#include "core/base/log.hpp"
 #include "connect/plugins.hpp"
 #include "connect/tasks/control.hpp"
 #include "connect/worker_config.hpp"

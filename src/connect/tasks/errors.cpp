@@ -9,10 +9,10 @@
 
 #include "connect/plain_trace.hpp"
 #include "connect/tasks/topic_rules.hpp"
-#include "data/backoff.hpp"
-#include "data/java_text.hpp"
-#include "data/json.hpp"
-#include "data/opt_in_settings.hpp"
+#include "core/values/backoff.hpp"
+#include "core/values/java_text.hpp"
+#include "core/values/json.hpp"
+#include "core/values/opt_in_settings.hpp"
 
 namespace moldau::connect {
 namespace {

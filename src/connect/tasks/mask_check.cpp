@@ -9,9 +9,9 @@
 #include "connect/transforms/field_protection.hpp"
 #include "connect/transforms/marked_deletions.hpp"
 #include "connect/transforms/nested_fields.hpp"
-#include "data/inferred_types.hpp"
-#include "data/opt_in_settings.hpp"
-#include "data/wrapped_rows.hpp"
+#include "core/values/inferred_types.hpp"
+#include "core/values/opt_in_settings.hpp"
+#include "core/values/wrapped_rows.hpp"
 
 namespace moldau::connect {
 namespace {

@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "base/assert.hpp"
+#include "core/base/assert.hpp"
 #include "connect/converters/record_converter.hpp"
 
 namespace moldau::connect {

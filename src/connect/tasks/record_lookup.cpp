@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "moldau/client/consumer.hpp"
-#include "records/view_header.hpp"
+#include "sql/records/view_header.hpp"
 
 namespace moldau::connect {
 namespace {

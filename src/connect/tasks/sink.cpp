@@ -5,12 +5,12 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/assert.hpp"
+#include "core/base/assert.hpp"
 #include "connect/former_member.hpp"
 #include "connect/plain_trace.hpp"
 #include "connect/tasks/record_lookup.hpp"
 #include "connect/tasks/topic_rules.hpp"
-#include "data/opt_in_settings.hpp"
+#include "core/values/opt_in_settings.hpp"
 
 namespace moldau::connect {
 namespace {

@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "base/assert.hpp"
+#include "core/base/assert.hpp"
 
 namespace moldau::connect {
 

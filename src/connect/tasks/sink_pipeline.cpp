@@ -9,8 +9,8 @@
 #include "connect/converters/simple_converters.hpp"
 #include "connect/transforms/marked_deletions.hpp"
 #include "connect/transforms/unavailable.hpp"
-#include "data/copy_marks.hpp"
-#include "data/opt_in_settings.hpp"
+#include "core/values/copy_marks.hpp"
+#include "core/values/opt_in_settings.hpp"
 
 namespace moldau::connect {
 namespace {

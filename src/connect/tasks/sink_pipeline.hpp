@@ -12,7 +12,7 @@
 #include "connect/tasks/chain.hpp"
 #include "connect/tasks/pending.hpp"
 #include "connect/tasks/sink_rows.hpp"
-#include "data/placeholder.hpp"
+#include "core/values/placeholder.hpp"
 
 namespace moldau::connect {
 

@@ -9,17 +9,17 @@
 
 #include "connect/converters/record_converter.hpp"
 #include "connect/data/document_types.hpp"
-#include "data/copy_marks.hpp"
-#include "data/documents.hpp"
-#include "data/envelope.hpp"
-#include "data/inferred_types.hpp"
-#include "data/json.hpp"
-#include "data/logical_types.hpp"
-#include "data/marked_times.hpp"
-#include "data/opt_in_settings.hpp"
-#include "data/wrapped_rows.hpp"
-#include "records/view_header.hpp"
-#include "schema/formats/id_headers.hpp"
+#include "core/values/copy_marks.hpp"
+#include "core/values/documents.hpp"
+#include "core/values/envelope.hpp"
+#include "core/values/inferred_types.hpp"
+#include "core/values/json.hpp"
+#include "core/values/logical_types.hpp"
+#include "core/values/marked_times.hpp"
+#include "core/values/opt_in_settings.hpp"
+#include "core/values/wrapped_rows.hpp"
+#include "sql/records/view_header.hpp"
+#include "core/schema/formats/id_headers.hpp"
 
 namespace moldau::connect {
 namespace {

@@ -6,9 +6,9 @@
 #include <utility>
 
 #include "connect/data/leaf_walk.hpp"
-#include "data/logical_types.hpp"
-#include "data/padded_decimals.hpp"
-#include "data/wrapped_rows.hpp"
+#include "core/values/logical_types.hpp"
+#include "core/values/padded_decimals.hpp"
+#include "core/values/wrapped_rows.hpp"
 #include "moldau/connect/decimal.hpp"
 
 namespace moldau::connect {

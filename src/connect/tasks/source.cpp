@@ -6,8 +6,8 @@
 
 #include "connect/converters/json_converter.hpp"
 #include "connect/tasks/topic_rules.hpp"
-#include "data/copy_marks.hpp"
-#include "data/opt_in_settings.hpp"
+#include "core/values/copy_marks.hpp"
+#include "core/values/opt_in_settings.hpp"
 
 namespace moldau::connect {
 namespace {

@@ -6,8 +6,8 @@
 #include <cmath>
 #include <utility>
 
-#include "base/assert.hpp"
-#include "data/json.hpp"
+#include "core/base/assert.hpp"
+#include "core/values/json.hpp"
 #include "moldau/connect/utf8.hpp"
 
 namespace moldau::connect {

@@ -2,8 +2,8 @@
 
 #include <fmt/format.h>
 
-#include "data/backoff.hpp"
-#include "data/opt_in_settings.hpp"
+#include "core/values/backoff.hpp"
+#include "core/values/opt_in_settings.hpp"
 
 namespace moldau::connect {
 

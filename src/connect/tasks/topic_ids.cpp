@@ -8,7 +8,7 @@
 #include <span>
 #include <utility>
 
-#include "config/topic_origin.hpp"
+#include "core/config/topic_origin.hpp"
 
 namespace moldau::connect {
 namespace {

@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "connect/tasks/chain.hpp"
-#include "data/java_pattern.hpp"
+#include "core/values/java_pattern.hpp"
 
 namespace moldau::connect {
 namespace {

@@ -8,12 +8,12 @@
 #include <utility>
 #include <vector>
 
-#include "data/copy_marks.hpp"
-#include "data/inferred_types.hpp"
-#include "data/json.hpp"
-#include "data/logical_types.hpp"
-#include "data/padded_decimals.hpp"
-#include "records/json_types.hpp"
+#include "core/values/copy_marks.hpp"
+#include "core/values/inferred_types.hpp"
+#include "core/values/json.hpp"
+#include "core/values/logical_types.hpp"
+#include "core/values/padded_decimals.hpp"
+#include "sql/records/json_types.hpp"
 
 namespace moldau::connect {
 namespace {

@@ -1,4 +1,4 @@
-#include "data/quick_typed_json.hpp"
+#include "core/values/quick_typed_json.hpp"
 
 #include <gtest/gtest.h>
 

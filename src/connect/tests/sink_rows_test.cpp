@@ -10,9 +10,9 @@
 #include <string_view>
 #include <utility>
 
-#include "data/inferred_types.hpp"
-#include "data/json.hpp"
-#include "data/marked_times.hpp"
+#include "core/values/inferred_types.hpp"
+#include "core/values/json.hpp"
+#include "core/values/marked_times.hpp"
 #include "moldau/connect/decimal.hpp"
 
 namespace moldau::connect {

@@ -7,8 +7,8 @@
 #include <string_view>
 
 #include "connect/tasks/deletion_column.hpp"
-#include "data/json.hpp"
-#include "data/written_numbers.hpp"
+#include "core/values/json.hpp"
+#include "core/values/written_numbers.hpp"
 
 namespace moldau::connect {
 namespace {

@@ -7,12 +7,12 @@
 
 #include "connect/transforms/nested_fields.hpp"
 #include "connect/transforms/unavailable.hpp"
-#include "data/copy_marks.hpp"
-#include "data/field_path.hpp"
-#include "data/logical_types.hpp"
-#include "data/marked_times.hpp"
-#include "data/numbers.hpp"
-#include "data/opt_in_settings.hpp"
+#include "core/values/copy_marks.hpp"
+#include "core/values/field_path.hpp"
+#include "core/values/logical_types.hpp"
+#include "core/values/marked_times.hpp"
+#include "core/values/numbers.hpp"
+#include "core/values/opt_in_settings.hpp"
 #include "moldau/connect/decimal.hpp"
 
 namespace moldau::connect {

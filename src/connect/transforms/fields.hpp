@@ -5,7 +5,7 @@
 
 #include "connect/transforms/field_protection.hpp"
 #include "connect/transforms/part.hpp"
-#include "data/placeholder.hpp"
+#include "core/values/placeholder.hpp"
 
 /// Transforms that add, take away and move fields. What they do with null, defaults and missing fields is Kafka's.
 namespace moldau::connect {

@@ -10,7 +10,7 @@
 
 #include "connect/transforms/batch_transform.hpp"
 #include "connect/transforms/tombstones.hpp"
-#include "data/logical_types.hpp"
+#include "core/values/logical_types.hpp"
 
 /// Some sinks write a deletion as the key's fields and `"__deleted":true`. Transforms rename and mask those fields as
 /// they do in rows, and these wrappers keep the record a deletion.

@@ -5,7 +5,7 @@
 
 #include "connect/data/date_format.hpp"
 #include "connect/transforms/part.hpp"
-#include "data/java_pattern.hpp"
+#include "core/values/java_pattern.hpp"
 
 /// Transforms of whole records (headers, topics), and the predicates.
 namespace moldau::connect {

@@ -5,9 +5,9 @@
 #include <utility>
 
 #include "connect/transforms/unavailable.hpp"
-#include "data/json.hpp"
-#include "data/opt_in_settings.hpp"
-#include "sql/inference.hpp"
+#include "core/values/json.hpp"
+#include "core/values/opt_in_settings.hpp"
+#include "sql/query/inference.hpp"
 
 namespace moldau::connect {
 namespace {

@@ -3,9 +3,9 @@
 #include <optional>
 
 #include "connect/transforms/batch_transform.hpp"
-#include "data/placeholder.hpp"
-#include "sql/record_builder.hpp"
-#include "sql/record_query.hpp"
+#include "core/values/placeholder.hpp"
+#include "sql/query/record_builder.hpp"
+#include "sql/query/record_query.hpp"
 
 namespace moldau::connect {
 

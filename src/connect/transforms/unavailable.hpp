@@ -3,7 +3,7 @@
 #include <string>
 #include <string_view>
 
-#include "data/placeholder.hpp"
+#include "core/values/placeholder.hpp"
 #include "moldau/connect/connector.hpp"
 
 /// Change data capture sends a placeholder for a large value that an update has left alone. Whatever a transform

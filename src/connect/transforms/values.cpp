@@ -11,13 +11,13 @@
 
 #include "connect/data/date_format.hpp"
 #include "connect/data/guess.hpp"
-#include "data/calendar.hpp"
-#include "data/inferred_types.hpp"
-#include "data/marked_times.hpp"
-#include "data/numbers.hpp"
-#include "data/opt_in_settings.hpp"
-#include "data/quick_typed_json.hpp"
-#include "data/unlikely_times.hpp"
+#include "core/values/calendar.hpp"
+#include "core/values/inferred_types.hpp"
+#include "core/values/marked_times.hpp"
+#include "core/values/numbers.hpp"
+#include "core/values/opt_in_settings.hpp"
+#include "core/values/quick_typed_json.hpp"
+#include "core/values/unlikely_times.hpp"
 #include "moldau/connect/decimal.hpp"
 
 namespace moldau::connect {

@@ -16,7 +16,7 @@
 #include <system_error>
 #include <utility>
 
-#include "data/percent_encoding.hpp"
+#include "core/values/percent_encoding.hpp"
 #include "moldau/connect/connector.hpp"
 
 namespace moldau::connect {

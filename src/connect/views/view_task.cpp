@@ -6,7 +6,7 @@
 #include <chrono>
 #include <nlohmann/json.hpp>
 
-#include "base/topic_name.hpp"
+#include "core/base/topic_name.hpp"
 #include "connect/converters/registry_converter.hpp"
 #include "connect/tasks/status.hpp"
 #include "connect/views/view_process.hpp"

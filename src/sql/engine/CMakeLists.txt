@@ -13,7 +13,7 @@ add_custom_target(duckdb_library DEPENDS ${folder}/libduckdb.so)
 
 file(GLOB sources CONFIGURE_DEPENDS *.cpp)
 # JSON files get their types from the same code as topics.
-list(APPEND sources ../column_buffer.cpp ../inference.cpp ../numbers.cpp ../text_census.cpp)
+list(APPEND sources ../query/column_buffer.cpp ../query/inference.cpp ../query/numbers.cpp ../query/text_census.cpp)
 add_library(sql_engine MODULE EXCLUDE_FROM_ALL ${sources})
 add_dependencies(sql_engine duckdb_library)
 set_target_properties(sql_engine PROPERTIES
@@ -21,7 +21,7 @@ set_target_properties(sql_engine PROPERTIES
 target_include_directories(sql_engine SYSTEM PRIVATE ${headers})
 target_compile_definitions(sql_engine PRIVATE DUCKDB_V2_API_ALLOW_UNSTABLE=1)
 target_link_directories(sql_engine PRIVATE ${folder})
-target_link_libraries(sql_engine PRIVATE moldau_base moldau_data fmt::fmt -l:libduckdb.so)
+target_link_libraries(sql_engine PRIVATE moldau_base moldau_values fmt::fmt -l:libduckdb.so)
 moldau_group_sources(sql_engine)
 if(NOT MOLDAU_SANITIZE)
   target_link_options(sql_engine PRIVATE -Wl,-z,defs)

@@ -8,7 +8,7 @@
 #include <string>
 #include <string_view>
 
-#include "sql/engine.hpp"
+#include "sql/query/engine.hpp"
 #include "sql/engine/planner.hpp"
 
 namespace moldau::sql::duck {

@@ -10,7 +10,7 @@
 #include "sql/engine/row_cells.hpp"
 #include "sql/engine/statements.hpp"
 #include "sql/engine/vectors.hpp"
-#include "sql/error_text.hpp"
+#include "sql/query/error_text.hpp"
 
 namespace moldau::sql::duck {
 namespace {

@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "sql/engine/api.hpp"
-#include "sql/row_query.hpp"
+#include "sql/query/row_query.hpp"
 
 /// The engine's calls for materialized views. `engine` describes them.
 namespace moldau::sql::duck {

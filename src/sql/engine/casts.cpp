@@ -6,7 +6,7 @@
 #include <limits>
 #include <string>
 
-#include "data/calendar.hpp"
+#include "core/values/calendar.hpp"
 #include "moldau/connect/utf8.hpp"
 #include "sql/engine/vectors.hpp"
 

@@ -3,7 +3,7 @@
 #include <string>
 #include <vector>
 
-#include "sql/column.hpp"
+#include "sql/query/column.hpp"
 #include "sql/engine/api.hpp"
 
 /// The argument `columns` of `topic`, `latest`, `lookup` and `tail`.

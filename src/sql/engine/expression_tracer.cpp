@@ -5,7 +5,7 @@
 #include <set>
 #include <utility>
 
-#include "base/assert.hpp"
+#include "core/base/assert.hpp"
 #include "sql/engine/planning_types.hpp"
 #include "sql/engine/value_rules.hpp"
 

@@ -11,7 +11,7 @@
 
 #include "sql/engine/files.hpp"
 #include "sql/engine/statements.hpp"
-#include "sql/names.hpp"
+#include "sql/query/names.hpp"
 
 namespace moldau::sql::duck {
 namespace {

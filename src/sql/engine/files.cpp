@@ -11,7 +11,7 @@
 #include "sql/engine/statements.hpp"
 #include "sql/engine/tidy_csv.hpp"
 #include "sql/engine/vectors.hpp"
-#include "sql/names.hpp"
+#include "sql/query/names.hpp"
 
 namespace moldau::sql::duck {
 namespace {

@@ -1,7 +1,7 @@
 #pragma once
 
 #include "sql/engine/api.hpp"
-#include "sql/table.hpp"
+#include "sql/query/table.hpp"
 
 namespace moldau::sql::duck {
 

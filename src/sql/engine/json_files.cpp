@@ -6,11 +6,11 @@
 #include <utility>
 #include <vector>
 
-#include "base/assert.hpp"
-#include "data/json.hpp"
+#include "core/base/assert.hpp"
+#include "core/values/json.hpp"
 #include "sql/engine/statements.hpp"
 #include "sql/engine/vectors.hpp"
-#include "sql/inference.hpp"
+#include "sql/query/inference.hpp"
 
 namespace moldau::sql::duck {
 namespace {

@@ -5,7 +5,7 @@
 #include <string>
 
 #include "sql/engine/api.hpp"
-#include "sql/table.hpp"
+#include "sql/query/table.hpp"
 
 namespace moldau::sql::duck {
 

@@ -7,8 +7,8 @@
 #include <ranges>
 #include <vector>
 
-#include "data/json.hpp"
-#include "sql/column.hpp"
+#include "core/values/json.hpp"
+#include "sql/query/column.hpp"
 #include "sql/engine/fallback_rules.hpp"
 #include "sql/engine/planning_types.hpp"
 

@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "sql/engine/syntax_trees.hpp"
-#include "sql/text_census.hpp"
+#include "sql/query/text_census.hpp"
 
 /// A marker is an expression that changes no value, and carries a fact through DuckDB's binder into the plan.
 namespace moldau::sql::duck {

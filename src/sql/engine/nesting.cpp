@@ -5,10 +5,10 @@
 #include <algorithm>
 #include <array>
 
-#include "data/json.hpp"
+#include "core/values/json.hpp"
 #include "sql/engine/statements.hpp"
 #include "sql/engine/vectors.hpp"
-#include "sql/names.hpp"
+#include "sql/query/names.hpp"
 
 namespace moldau::sql::duck {
 namespace {

@@ -2,7 +2,7 @@
 
 #include <string>
 
-#include "sql/column_buffer.hpp"
+#include "sql/query/column_buffer.hpp"
 #include "sql/engine/api.hpp"
 
 /// Some of DuckDB's casts and functions recurse through JSON without a limit, and a stack overflow would end the

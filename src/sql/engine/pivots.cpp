@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "sql/engine/statements.hpp"
-#include "sql/names.hpp"
+#include "sql/query/names.hpp"
 
 namespace moldau::sql::duck {
 namespace {

@@ -7,7 +7,7 @@
 #include <map>
 #include <utility>
 
-#include "sql/engine.hpp"
+#include "sql/query/engine.hpp"
 #include "sql/engine/expression_tracer.hpp"
 
 namespace moldau::sql::duck {

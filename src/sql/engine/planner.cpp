@@ -11,7 +11,7 @@
 #include "sql/engine/planning_types.hpp"
 #include "sql/engine/statements.hpp"
 #include "sql/engine/value_rules.hpp"
-#include "sql/error_text.hpp"
+#include "sql/query/error_text.hpp"
 
 namespace moldau::sql::duck {
 namespace {

@@ -4,7 +4,7 @@
 #include <span>
 #include <string>
 
-#include "sql/engine.hpp"
+#include "sql/query/engine.hpp"
 #include "sql/engine/api.hpp"
 
 namespace moldau::sql::duck {

@@ -1,6 +1,6 @@
 #include <span>
 
-#include "data/written_numbers.hpp"
+#include "core/values/written_numbers.hpp"
 #include "moldau/connect/decimal.hpp"
 #include "sql/engine/vectors.hpp"
 

@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "sql/engine/plan_tracer.hpp"
-#include "sql/origins.hpp"
+#include "sql/query/origins.hpp"
 
 namespace moldau::sql::duck {
 

@@ -4,7 +4,7 @@
 #include <span>
 
 #include "sql/engine/api.hpp"
-#include "sql/row_batch.hpp"
+#include "sql/query/row_batch.hpp"
 
 /// Moves cells of the row format into and out of DuckDB's vectors. Both throw for a type that the format lacks.
 namespace moldau::sql::duck {

@@ -8,7 +8,7 @@
 #include "moldau/connect/utf8.hpp"
 #include "sql/engine/syntax_trees.hpp"
 #include "sql/engine/vectors.hpp"
-#include "sql/table.hpp"
+#include "sql/query/table.hpp"
 
 namespace moldau::sql::duck {
 namespace {

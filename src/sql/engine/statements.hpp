@@ -5,7 +5,7 @@
 #include <string_view>
 #include <vector>
 
-#include "sql/engine.hpp"
+#include "sql/query/engine.hpp"
 #include "sql/engine/api.hpp"
 
 /// Splits and classifies statements, with DuckDB's tokenizer and parser.

@@ -4,10 +4,10 @@
 
 #include <algorithm>
 
-#include "base/assert.hpp"
-#include "data/json.hpp"
+#include "core/base/assert.hpp"
+#include "core/values/json.hpp"
 #include "sql/engine/statements.hpp"
-#include "sql/names.hpp"
+#include "sql/query/names.hpp"
 
 namespace moldau::sql::duck {
 namespace {

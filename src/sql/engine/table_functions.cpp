@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-#include "data/json.hpp"
+#include "core/values/json.hpp"
 #include "sql/engine/declared_types.hpp"
 #include "sql/engine/files.hpp"
 #include "sql/engine/filters.hpp"

@@ -11,7 +11,7 @@
 
 #include "sql/engine/api.hpp"
 #include "sql/engine/pipe_copies.hpp"
-#include "sql/table.hpp"
+#include "sql/query/table.hpp"
 
 namespace moldau::sql::duck {
 

@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "sql/column.hpp"
+#include "sql/query/column.hpp"
 #include "sql/engine/markers.hpp"
 
 namespace moldau::sql::duck {

@@ -3,7 +3,7 @@
 #include <vector>
 
 #include "moldau/connect/value.hpp"
-#include "sql/column_buffer.hpp"
+#include "sql/query/column_buffer.hpp"
 #include "sql/engine/api.hpp"
 
 /// Moves values into and out of DuckDB's vectors.

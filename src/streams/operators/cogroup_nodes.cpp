@@ -4,7 +4,7 @@
 
 #include <utility>
 
-#include "base/assert.hpp"
+#include "core/base/assert.hpp"
 #include "streams/operators/join_sides.hpp"
 #include "streams/operators/key_agreement.hpp"
 #include "streams/topology/time_flow.hpp"

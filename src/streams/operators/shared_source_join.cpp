@@ -9,7 +9,7 @@
 #include <utility>
 #include <vector>
 
-#include "base/assert.hpp"
+#include "core/base/assert.hpp"
 #include "streams/operators/skipped_rows.hpp"
 #include "streams/runtime/thread/kept_record.hpp"
 #include "streams/topology/topology_parts.hpp"

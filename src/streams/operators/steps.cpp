@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <typeinfo>
 
-#include "bytes/murmur2.hpp"
+#include "core/bytes/murmur2.hpp"
 #include "moldau/streams/calls.hpp"
 #include "streams/operators/empty_groups.hpp"
 #include "streams/operators/join_sides.hpp"

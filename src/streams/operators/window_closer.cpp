@@ -6,7 +6,7 @@
 #include <limits>
 #include <utility>
 
-#include "base/assert.hpp"
+#include "core/base/assert.hpp"
 #include "streams/operators/operator_time.hpp"
 #include "streams/operators/typed_rows.hpp"
 #include "streams/runtime/task/failures.hpp"

@@ -6,7 +6,7 @@
 #include <limits>
 #include <utility>
 
-#include "base/assert.hpp"
+#include "core/base/assert.hpp"
 #include "streams/operators/cogroup_nodes.hpp"
 #include "streams/operators/windowed_tables.hpp"
 #include "streams/state/saturated.hpp"

@@ -7,7 +7,7 @@
 #include <iterator>
 #include <utility>
 
-#include "base/assert.hpp"
+#include "core/base/assert.hpp"
 #include "streams/runtime/task/failures.hpp"
 
 namespace moldau::streams {

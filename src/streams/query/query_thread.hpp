@@ -12,7 +12,7 @@
 #include "moldau/client/io_thread.hpp"
 #include "moldau/client/options.hpp"
 #include "moldau/core/async_state.hpp"
-#include "rt/world.hpp"
+#include "core/rt/world.hpp"
 
 namespace moldau::streams {
 

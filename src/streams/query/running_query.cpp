@@ -6,7 +6,7 @@
 #include <chrono>
 #include <utility>
 
-#include "base/assert.hpp"
+#include "core/base/assert.hpp"
 #include "streams/runtime/task/failures.hpp"
 
 namespace moldau::streams {

@@ -9,7 +9,7 @@
 #include <tuple>
 #include <utility>
 
-#include "base/assert.hpp"
+#include "core/base/assert.hpp"
 #include "streams/state/big_endian.hpp"
 #include "streams/state/cached_rows.hpp"
 #include "streams/state/saturated.hpp"

@@ -1,1 +1,1 @@
-moldau_library(streams_rows DEPS streams data TEST_DEPS topology_driver client_factory)
+moldau_library(streams_rows DEPS streams values TEST_DEPS topology_driver client_factory)

@@ -8,9 +8,9 @@
 #include <cmath>
 #include <utility>
 
-#include "data/field_path.hpp"
-#include "data/json.hpp"
-#include "data/logical_types.hpp"
+#include "core/values/field_path.hpp"
+#include "core/values/json.hpp"
+#include "core/values/logical_types.hpp"
 #include "moldau/connect/decimal.hpp"
 #include "moldau/connect/utf8.hpp"
 #include "moldau/streams/processor.hpp"

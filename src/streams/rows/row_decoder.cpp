@@ -2,10 +2,10 @@
 
 #include <vector>
 
-#include "data/base64.hpp"
-#include "data/documents.hpp"
-#include "data/json.hpp"
-#include "data/logical_types.hpp"
+#include "core/values/base64.hpp"
+#include "core/values/documents.hpp"
+#include "core/values/json.hpp"
+#include "core/values/logical_types.hpp"
 #include "moldau/connect/connector.hpp"
 #include "streams/topology/id_prefix_serde.hpp"
 

@@ -7,7 +7,7 @@
 #include <string_view>
 #include <utility>
 
-#include "records/detector.hpp"
+#include "sql/records/detector.hpp"
 
 namespace moldau::streams {
 

@@ -4,7 +4,7 @@
 #include <cstring>
 #include <utility>
 
-#include "base/assert.hpp"
+#include "core/base/assert.hpp"
 #include "streams/state/big_endian.hpp"
 
 namespace moldau::streams {

@@ -3,7 +3,7 @@
 #include <limits>
 #include <utility>
 
-#include "base/assert.hpp"
+#include "core/base/assert.hpp"
 #include "streams/state/big_endian.hpp"
 #include "streams/state/cached_rows.hpp"
 

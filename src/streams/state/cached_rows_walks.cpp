@@ -1,6 +1,6 @@
 #include <algorithm>
 
-#include "base/assert.hpp"
+#include "core/base/assert.hpp"
 #include "streams/state/cached_rows.hpp"
 
 /// Walks merge cached rows with saved ones; the cached row of a key wins.

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "base/assert.hpp"
+#include "core/base/assert.hpp"
 
 namespace moldau::streams {
 namespace {

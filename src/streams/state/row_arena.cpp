@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <bit>
 
-#include "base/assert.hpp"
+#include "core/base/assert.hpp"
 
 namespace moldau::streams {
 

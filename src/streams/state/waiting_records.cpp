@@ -6,7 +6,7 @@
 #include <optional>
 #include <utility>
 
-#include "base/assert.hpp"
+#include "core/base/assert.hpp"
 #include "streams/state/big_endian.hpp"
 
 /// A row's key is the place: four int64. Its value has the record's offset and timestamp (int64), and then its topic,

@@ -5,9 +5,9 @@
 
 #include "streams/runtime/group/group_assignment.hpp"
 #include "streams/runtime/group/group_format.hpp"
-#include "wire/reader.hpp"
-#include "wire/streams/subscription_info_data.hpp"
-#include "wire/writer.hpp"
+#include "core/wire/reader.hpp"
+#include "core/wire/streams/subscription_info_data.hpp"
+#include "core/wire/writer.hpp"
 
 namespace moldau::streams {
 namespace {

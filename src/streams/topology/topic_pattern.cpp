@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "data/java_pattern.hpp"
+#include "core/values/java_pattern.hpp"
 
 namespace moldau::streams {
 

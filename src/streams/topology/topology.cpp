@@ -7,7 +7,7 @@
 #include <set>
 #include <utility>
 
-#include "base/topic_name.hpp"
+#include "core/base/topic_name.hpp"
 #include "moldau/streams/table_joins.hpp"
 #include "streams/state/versioned_store.hpp"
 #include "streams/topology/edition.hpp"

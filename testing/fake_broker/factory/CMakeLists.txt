@@ -1,1 +1,1 @@
-moldau_library(fake_broker_factory DEPS fake_broker rt_asio)
+moldau_library(fake_broker_factory DEPS fake_broker real_world)

@@ -1,6 +1,6 @@
 #include "testing/fake_broker/loop_thread.hpp"
 
-#include "rt_asio/loop_thread.hpp"
+#include "core/real_world/loop_thread.hpp"
 
 namespace moldau::testing::fake {
 

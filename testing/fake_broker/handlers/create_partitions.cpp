@@ -1,6 +1,6 @@
 #include "testing/fake_broker/apis.hpp"
-#include "wire/protocol/create_partitions_request.hpp"
-#include "wire/protocol/create_partitions_response.hpp"
+#include "core/wire/protocol/create_partitions_request.hpp"
+#include "core/wire/protocol/create_partitions_response.hpp"
 
 namespace moldau::testing::fake {
 

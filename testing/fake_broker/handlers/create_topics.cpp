@@ -1,6 +1,6 @@
 #include "testing/fake_broker/apis.hpp"
-#include "wire/protocol/create_topics_request.hpp"
-#include "wire/protocol/create_topics_response.hpp"
+#include "core/wire/protocol/create_topics_request.hpp"
+#include "core/wire/protocol/create_topics_response.hpp"
 
 namespace moldau::testing::fake {
 namespace {

@@ -1,7 +1,7 @@
 #include "testing/fake_broker/apis.hpp"
 #include "testing/fake_broker/share_call.hpp"
-#include "wire/protocol/delete_share_group_offsets_request.hpp"
-#include "wire/protocol/delete_share_group_offsets_response.hpp"
+#include "core/wire/protocol/delete_share_group_offsets_request.hpp"
+#include "core/wire/protocol/delete_share_group_offsets_response.hpp"
 
 namespace moldau::testing::fake {
 

@@ -4,8 +4,8 @@
 #include <utility>
 
 #include "testing/fake_broker/apis.hpp"
-#include "wire/protocol/describe_configs_request.hpp"
-#include "wire/protocol/describe_configs_response.hpp"
+#include "core/wire/protocol/describe_configs_request.hpp"
+#include "core/wire/protocol/describe_configs_response.hpp"
 
 namespace moldau::testing::fake {
 namespace {

@@ -3,8 +3,8 @@
 #include <string>
 
 #include "testing/fake_broker/apis.hpp"
-#include "wire/protocol/describe_log_dirs_request.hpp"
-#include "wire/protocol/describe_log_dirs_response.hpp"
+#include "core/wire/protocol/describe_log_dirs_request.hpp"
+#include "core/wire/protocol/describe_log_dirs_response.hpp"
 
 namespace moldau::testing::fake {
 namespace {

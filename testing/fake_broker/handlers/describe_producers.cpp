@@ -1,6 +1,6 @@
 #include "testing/fake_broker/apis.hpp"
-#include "wire/protocol/describe_producers_request.hpp"
-#include "wire/protocol/describe_producers_response.hpp"
+#include "core/wire/protocol/describe_producers_request.hpp"
+#include "core/wire/protocol/describe_producers_response.hpp"
 
 namespace moldau::testing::fake {
 

@@ -3,8 +3,8 @@
 #include "testing/fake_broker/apis.hpp"
 #include "testing/fake_broker/group_call.hpp"
 #include "testing/fake_broker/share_call.hpp"
-#include "wire/protocol/describe_share_group_offsets_request.hpp"
-#include "wire/protocol/describe_share_group_offsets_response.hpp"
+#include "core/wire/protocol/describe_share_group_offsets_request.hpp"
+#include "core/wire/protocol/describe_share_group_offsets_response.hpp"
 
 namespace moldau::testing::fake {
 

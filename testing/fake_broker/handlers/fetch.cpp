@@ -2,8 +2,8 @@
 #include <any>
 
 #include "testing/fake_broker/apis.hpp"
-#include "wire/protocol/fetch_request.hpp"
-#include "wire/protocol/fetch_response.hpp"
+#include "core/wire/protocol/fetch_request.hpp"
+#include "core/wire/protocol/fetch_response.hpp"
 
 namespace moldau::testing::fake {
 namespace {

@@ -2,8 +2,8 @@
 
 #include "testing/fake_broker/apis.hpp"
 #include "testing/fake_broker/group_call.hpp"
-#include "wire/protocol/join_group_request.hpp"
-#include "wire/protocol/join_group_response.hpp"
+#include "core/wire/protocol/join_group_request.hpp"
+#include "core/wire/protocol/join_group_response.hpp"
 
 namespace moldau::testing::fake {
 namespace {

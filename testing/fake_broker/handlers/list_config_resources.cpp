@@ -2,8 +2,8 @@
 #include <string>
 
 #include "testing/fake_broker/apis.hpp"
-#include "wire/protocol/list_config_resources_request.hpp"
-#include "wire/protocol/list_config_resources_response.hpp"
+#include "core/wire/protocol/list_config_resources_request.hpp"
+#include "core/wire/protocol/list_config_resources_response.hpp"
 
 namespace moldau::testing::fake {
 namespace {

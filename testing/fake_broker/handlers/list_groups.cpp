@@ -2,8 +2,8 @@
 
 #include "testing/fake_broker/apis.hpp"
 #include "testing/fake_broker/share_call.hpp"
-#include "wire/protocol/list_groups_request.hpp"
-#include "wire/protocol/list_groups_response.hpp"
+#include "core/wire/protocol/list_groups_request.hpp"
+#include "core/wire/protocol/list_groups_response.hpp"
 
 namespace moldau::testing::fake {
 

@@ -1,6 +1,6 @@
 #include "testing/fake_broker/apis.hpp"
-#include "wire/protocol/list_offsets_request.hpp"
-#include "wire/protocol/list_offsets_response.hpp"
+#include "core/wire/protocol/list_offsets_request.hpp"
+#include "core/wire/protocol/list_offsets_response.hpp"
 
 namespace moldau::testing::fake {
 namespace {

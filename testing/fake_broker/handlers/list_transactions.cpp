@@ -1,6 +1,6 @@
 #include "testing/fake_broker/apis.hpp"
-#include "wire/protocol/list_transactions_request.hpp"
-#include "wire/protocol/list_transactions_response.hpp"
+#include "core/wire/protocol/list_transactions_request.hpp"
+#include "core/wire/protocol/list_transactions_response.hpp"
 
 #include <algorithm>
 #include <array>

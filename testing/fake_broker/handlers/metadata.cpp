@@ -1,7 +1,7 @@
-#include "base/topic_name.hpp"
+#include "core/base/topic_name.hpp"
 #include "testing/fake_broker/apis.hpp"
-#include "wire/protocol/metadata_request.hpp"
-#include "wire/protocol/metadata_response.hpp"
+#include "core/wire/protocol/metadata_request.hpp"
+#include "core/wire/protocol/metadata_response.hpp"
 
 namespace moldau::testing::fake {
 namespace {

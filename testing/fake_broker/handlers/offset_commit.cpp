@@ -1,7 +1,7 @@
 #include "testing/fake_broker/apis.hpp"
 #include "testing/fake_broker/group_call.hpp"
-#include "wire/protocol/offset_commit_request.hpp"
-#include "wire/protocol/offset_commit_response.hpp"
+#include "core/wire/protocol/offset_commit_request.hpp"
+#include "core/wire/protocol/offset_commit_response.hpp"
 
 namespace moldau::testing::fake {
 namespace {

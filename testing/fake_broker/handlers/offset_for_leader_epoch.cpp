@@ -1,6 +1,6 @@
 #include "testing/fake_broker/apis.hpp"
-#include "wire/protocol/offset_for_leader_epoch_request.hpp"
-#include "wire/protocol/offset_for_leader_epoch_response.hpp"
+#include "core/wire/protocol/offset_for_leader_epoch_request.hpp"
+#include "core/wire/protocol/offset_for_leader_epoch_response.hpp"
 
 namespace moldau::testing::fake {
 

@@ -3,8 +3,8 @@
 
 #include "testing/fake_broker/apis.hpp"
 #include "testing/fake_broker/share_call.hpp"
-#include "wire/protocol/share_fetch_request.hpp"
-#include "wire/protocol/share_fetch_response.hpp"
+#include "core/wire/protocol/share_fetch_request.hpp"
+#include "core/wire/protocol/share_fetch_response.hpp"
 
 namespace moldau::testing::fake {
 

@@ -4,8 +4,8 @@
 #include <string>
 
 #include "testing/fake_broker/apis.hpp"
-#include "wire/protocol/update_features_request.hpp"
-#include "wire/protocol/update_features_response.hpp"
+#include "core/wire/protocol/update_features_request.hpp"
+#include "core/wire/protocol/update_features_response.hpp"
 
 namespace moldau::testing::fake {
 namespace {

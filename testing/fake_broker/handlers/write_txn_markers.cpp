@@ -1,6 +1,6 @@
 #include "testing/fake_broker/apis.hpp"
-#include "wire/protocol/write_txn_markers_request.hpp"
-#include "wire/protocol/write_txn_markers_response.hpp"
+#include "core/wire/protocol/write_txn_markers_request.hpp"
+#include "core/wire/protocol/write_txn_markers_response.hpp"
 
 namespace moldau::testing::fake {
 

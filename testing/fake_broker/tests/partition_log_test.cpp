@@ -3,7 +3,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "wire/batch_builder.hpp"
+#include "core/wire/batch_builder.hpp"
 
 namespace moldau::testing::fake {
 namespace {

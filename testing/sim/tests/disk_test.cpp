@@ -2,7 +2,7 @@
 
 #include <set>
 
-#include "rt/cache_hints.hpp"
+#include "core/rt/cache_hints.hpp"
 #include "testing/sim/simulator.hpp"
 
 namespace moldau::testing::sim {

@@ -2,8 +2,8 @@
 
 #include <memory>
 
-#include "rt/event.hpp"
-#include "rt/spawn.hpp"
+#include "core/rt/event.hpp"
+#include "core/rt/spawn.hpp"
 #include "testing/sim/simulator.hpp"
 
 namespace moldau::testing::sim {

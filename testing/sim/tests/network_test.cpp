@@ -2,7 +2,7 @@
 
 #include <map>
 
-#include "rt/spawn.hpp"
+#include "core/rt/spawn.hpp"
 #include "testing/sim/simulator.hpp"
 
 namespace moldau::testing::sim {

@@ -2,7 +2,7 @@
 
 #include <vector>
 
-#include "rt/event.hpp"
+#include "core/rt/event.hpp"
 #include "testing/sim/simulator.hpp"
 
 namespace moldau::testing::sim {

@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-#include "rt/spawn.hpp"
+#include "core/rt/spawn.hpp"
 
 namespace moldau::testing::sim {
 namespace {

@@ -3,12 +3,12 @@
 #include <algorithm>
 
 #include "moldau/core/world.hpp"
-#include "peer/connection.hpp"
-#include "wire/batch_builder.hpp"
-#include "wire/protocol/create_topics_request.hpp"
-#include "wire/protocol/create_topics_response.hpp"
-#include "wire/protocol/produce_request.hpp"
-#include "wire/protocol/produce_response.hpp"
+#include "core/peer/connection.hpp"
+#include "core/wire/batch_builder.hpp"
+#include "core/wire/protocol/create_topics_request.hpp"
+#include "core/wire/protocol/create_topics_response.hpp"
+#include "core/wire/protocol/produce_request.hpp"
+#include "core/wire/protocol/produce_response.hpp"
 
 namespace moldau::client {
 namespace {

@@ -6,9 +6,9 @@
 #include <algorithm>
 #include <array>
 
-#include "broker/node.hpp"
-#include "broker/shard.hpp"
-#include "metadata/image.hpp"
+#include "server/broker/node.hpp"
+#include "server/broker/shard.hpp"
+#include "server/metadata/image.hpp"
 #include "testing/sim/seeds.hpp"
 #include "tests/cluster/backup/restore_operator.hpp"
 

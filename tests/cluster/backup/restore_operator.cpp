@@ -8,7 +8,7 @@
 #include <stdexcept>
 #include <utility>
 
-#include "backup/restore_groups.hpp"
+#include "admin/backup/restore_groups.hpp"
 
 namespace moldau::backup {
 namespace {

@@ -6,7 +6,7 @@
 #include <chrono>
 #include <ostream>
 
-#include "copy/acl_matching.hpp"
+#include "admin/copy/acl_matching.hpp"
 #include "moldau/client/transaction.hpp"
 
 namespace moldau::backup {

@@ -11,9 +11,9 @@
 #include <string>
 #include <vector>
 
-#include "backup/create.hpp"
-#include "backup/restore.hpp"
-#include "config/topic_origin.hpp"
+#include "admin/backup/create.hpp"
+#include "admin/backup/restore.hpp"
+#include "core/config/topic_origin.hpp"
 #include "moldau/client/producer.hpp"
 #include "tests/sim/broker_group.hpp"
 #include "tests/sim/memory_store.hpp"

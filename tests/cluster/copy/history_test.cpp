@@ -1,5 +1,5 @@
 // The check of a log's history, on seeded random logs in memory.
-#include "copy/log/history.hpp"
+#include "admin/copy/log/history.hpp"
 
 #include <gtest/gtest.h>
 
@@ -7,8 +7,8 @@
 #include <random>
 #include <string>
 
-#include "copy/session.hpp"
-#include "wire/batch_builder.hpp"
+#include "admin/copy/session.hpp"
+#include "core/wire/batch_builder.hpp"
 
 namespace moldau::copy {
 namespace {

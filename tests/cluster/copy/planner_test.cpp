@@ -1,5 +1,5 @@
 // The planner's properties on seeded random pairs of clusters. The brokers' authorizer judges the rights.
-#include "copy/planner.hpp"
+#include "admin/copy/planner.hpp"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
@@ -12,8 +12,8 @@
 #include <random>
 #include <utility>
 
-#include "broker/access/authorizer.hpp"
-#include "copy/messages.hpp"
+#include "server/broker/access/authorizer.hpp"
+#include "admin/copy/messages.hpp"
 
 namespace moldau::copy {
 namespace {

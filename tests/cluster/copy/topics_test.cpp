@@ -2,8 +2,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "copy/applier.hpp"
-#include "copy/planner.hpp"
+#include "admin/copy/applier.hpp"
+#include "admin/copy/planner.hpp"
 
 namespace moldau::copy {
 namespace {

@@ -8,8 +8,8 @@
 
 #include "moldau/client/transaction.hpp"
 #include "tests/cluster/mirror/sites.hpp"
-#include "wire/protocol/txn_offset_commit_request.hpp"
-#include "wire/protocol/txn_offset_commit_response.hpp"
+#include "core/wire/protocol/txn_offset_commit_request.hpp"
+#include "core/wire/protocol/txn_offset_commit_response.hpp"
 
 namespace moldau::mirror {
 namespace {

@@ -5,9 +5,9 @@
 #include <algorithm>
 #include <chrono>
 
-#include "mirror/log_calls.hpp"
-#include "mirror/records/partition_copy.hpp"
-#include "mirror/topics.hpp"
+#include "admin/mirror/log_calls.hpp"
+#include "admin/mirror/records/partition_copy.hpp"
+#include "admin/mirror/topics.hpp"
 #include "moldau/client/transaction.hpp"
 #include "tests/cluster/mirror/sites.hpp"
 

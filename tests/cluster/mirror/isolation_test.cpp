@@ -8,8 +8,8 @@
 #include <string>
 #include <utility>
 
-#include "broker/node.hpp"
-#include "metadata/image.hpp"
+#include "server/broker/node.hpp"
+#include "server/metadata/image.hpp"
 #include "tests/cluster/mirror/sites.hpp"
 
 namespace moldau::mirror {

@@ -1,5 +1,5 @@
 // The offsets of groups and the positions of Connect's sources.
-#include "mirror/groups.hpp"
+#include "admin/mirror/groups.hpp"
 #include "tests/cluster/mirror/handover.hpp"
 
 namespace moldau::mirror {

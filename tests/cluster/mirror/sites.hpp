@@ -8,10 +8,10 @@
 #include <string>
 #include <vector>
 
-#include "mirror/handover/promote.hpp"
-#include "mirror/handover/rejoin.hpp"
-#include "mirror/service.hpp"
-#include "mirror/status.hpp"
+#include "admin/mirror/handover/promote.hpp"
+#include "admin/mirror/handover/rejoin.hpp"
+#include "admin/mirror/service.hpp"
+#include "admin/mirror/status.hpp"
 #include "tests/cluster/backup/rig.hpp"
 
 namespace moldau::mirror {

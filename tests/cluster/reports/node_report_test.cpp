@@ -1,4 +1,4 @@
-#include "wire/node_report.hpp"
+#include "core/wire/node_report.hpp"
 
 #include <gtest/gtest.h>
 
@@ -8,8 +8,8 @@
 #include <optional>
 #include <string>
 
-#include "broker/reports/byte_rate.hpp"
-#include "broker/reports/space_forecast.hpp"
+#include "server/broker/reports/byte_rate.hpp"
+#include "server/broker/reports/space_forecast.hpp"
 
 namespace moldau::broker {
 namespace {

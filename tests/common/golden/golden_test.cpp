@@ -8,7 +8,7 @@
 #include <utility>
 #include <vector>
 
-#include "wire/reader.hpp"
+#include "core/wire/reader.hpp"
 #include "wire_roundtrip/roundtrip.hpp"
 
 namespace moldau::wire {

@@ -8,7 +8,7 @@
 #include "connect/converters/json_converter.hpp"
 #include "connect/data/guess.hpp"
 #include "connect/stock.hpp"
-#include "data/json.hpp"
+#include "core/values/json.hpp"
 
 namespace moldau::connect {
 namespace {

@@ -11,8 +11,9 @@ from testbed.node import Node
 
 # Each folder here delays a newcomer's first message. A new part belongs in the whole program only.
 FOLDERS = {"apps", "apps/moldau", "apps/moldau/first", *(f"src/{name}" for name in (
-    "balance base broker bytes cli client config coord data http metadata peer raft replica rt rt_asio security storage "
-    "wire data/pattern").split())}
+    "core/base core/bytes core/config core/http core/peer core/real_world core/rt core/security core/values "
+    "core/values/pattern core/wire server/balance server/broker server/coord server/metadata server/raft server/replica "
+    "server/storage client admin/cli").split())}
 
 
 class FirstProgram(unittest.TestCase):

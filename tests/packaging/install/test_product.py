@@ -215,9 +215,9 @@ class Packages(WithPrefix):
     def test_the_console_serves_all_its_files(self):
         port, broker_port = free_ports(2)
         self.launch("console", "-b", f"127.0.0.1:{broker_port}", "--listen", f"127.0.0.1:{port}")
-        pages = [path for path in (ROOT / "src/console/pages").iterdir() if path.suffix in (".js", ".css", ".svg")]
+        pages = [path for path in (ROOT / "src/admin/console/pages").iterdir() if path.suffix in (".js", ".css", ".svg")]
         self.assertTrue(pages)
-        for path, name in ((ROOT / "src/console/pages/index.html", ""), *((path, path.name) for path in pages)):
+        for path, name in ((ROOT / "src/admin/console/pages/index.html", ""), *((path, path.name) for path in pages)):
             served = run("curl", "--silent", "--fail", "--noproxy", "*", "--retry", 60, "--retry-delay", 1,
                          "--retry-connrefused", f"http://127.0.0.1:{port}/{name}")
             self.assertEqual(served, path.read_text(), path.name)

@@ -10,16 +10,16 @@
 #include <string>
 #include <vector>
 
-#include "broker/directories/directory_health.hpp"
-#include "broker/node.hpp"
-#include "metadata/reassignment.hpp"
-#include "replica/partition.hpp"
-#include "storage/log_manager.hpp"
+#include "server/broker/directories/directory_health.hpp"
+#include "server/broker/node.hpp"
+#include "server/metadata/reassignment.hpp"
+#include "server/replica/partition.hpp"
+#include "server/storage/log_manager.hpp"
 #include "tests/sim/broker_group.hpp"
 #include "tests/sim/cluster_operator.hpp"
 #include "tests/sim/disk_faults.hpp"
 #include "tests/sim/replica_checker.hpp"
-#include "wire/directory_status.hpp"
+#include "core/wire/directory_status.hpp"
 
 namespace moldau::scenarios {
 namespace {

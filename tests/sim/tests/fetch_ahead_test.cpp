@@ -10,7 +10,7 @@
 #include <string>
 #include <utility>
 
-#include "replica/partition.hpp"
+#include "server/replica/partition.hpp"
 #include "tests/sim/broker_group.hpp"
 #include "tests/sim/cluster_operator.hpp"
 

@@ -10,15 +10,15 @@
 #include <utility>
 #include <vector>
 
-#include "broker/node.hpp"
+#include "server/broker/node.hpp"
 #include "moldau/client/admin.hpp"
-#include "replica/partition.hpp"
+#include "server/replica/partition.hpp"
 #include "tests/sim/broker_group.hpp"
 #include "tests/sim/cluster_operator.hpp"
 #include "tests/sim/disk_faults.hpp"
 #include "tests/sim/session.hpp"
-#include "wire/protocol/offset_fetch_request.hpp"
-#include "wire/protocol/offset_fetch_response.hpp"
+#include "core/wire/protocol/offset_fetch_request.hpp"
+#include "core/wire/protocol/offset_fetch_response.hpp"
 
 namespace moldau::scenarios {
 namespace {

@@ -8,9 +8,9 @@
 #include <utility>
 #include <vector>
 
-#include "broker/node.hpp"
-#include "broker/shard.hpp"
-#include "replica/partition.hpp"
+#include "server/broker/node.hpp"
+#include "server/broker/shard.hpp"
+#include "server/replica/partition.hpp"
 #include "tests/sim/broker_group.hpp"
 #include "tests/sim/cluster_operator.hpp"
 #include "tests/sim/disk_faults.hpp"

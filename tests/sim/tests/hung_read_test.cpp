@@ -12,10 +12,10 @@
 #include "tests/sim/cluster_operator.hpp"
 #include "tests/sim/disk_faults.hpp"
 #include "tests/sim/session.hpp"
-#include "wire/protocol/fetch_request.hpp"
-#include "wire/protocol/fetch_response.hpp"
-#include "wire/protocol/list_offsets_request.hpp"
-#include "wire/protocol/list_offsets_response.hpp"
+#include "core/wire/protocol/fetch_request.hpp"
+#include "core/wire/protocol/fetch_response.hpp"
+#include "core/wire/protocol/list_offsets_request.hpp"
+#include "core/wire/protocol/list_offsets_response.hpp"
 
 namespace moldau::scenarios {
 namespace {

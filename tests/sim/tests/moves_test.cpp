@@ -10,9 +10,9 @@
 #include <string>
 #include <vector>
 
-#include "broker/node.hpp"
-#include "metadata/reassignment.hpp"
-#include "replica/partition.hpp"
+#include "server/broker/node.hpp"
+#include "server/metadata/reassignment.hpp"
+#include "server/replica/partition.hpp"
 #include "tests/sim/broker_group.hpp"
 #include "tests/sim/changing_rollback.hpp"
 #include "tests/sim/cluster_operator.hpp"

@@ -10,23 +10,23 @@
 #include <string>
 #include <vector>
 
-#include "broker/admin_port.hpp"
-#include "broker/fetch_session.hpp"
-#include "broker/node.hpp"
-#include "broker/sampling.hpp"
-#include "broker/shard.hpp"
-#include "broker/wiring/metadata_service.hpp"
-#include "raft/wire_messages.hpp"
-#include "replica/partition.hpp"
+#include "server/broker/admin_port.hpp"
+#include "server/broker/fetch_session.hpp"
+#include "server/broker/node.hpp"
+#include "server/broker/sampling.hpp"
+#include "server/broker/shard.hpp"
+#include "server/broker/wiring/metadata_service.hpp"
+#include "server/raft/wire_messages.hpp"
+#include "server/replica/partition.hpp"
 #include "tests/sim/broker_group.hpp"
 #include "tests/sim/cluster_operator.hpp"
 #include "tests/sim/replica_checker.hpp"
 #include "tests/sim/session.hpp"
-#include "wire/batch_builder.hpp"
-#include "wire/protocol/fetch_request.hpp"
-#include "wire/protocol/fetch_response.hpp"
-#include "wire/protocol/vote_request.hpp"
-#include "wire/protocol/vote_response.hpp"
+#include "core/wire/batch_builder.hpp"
+#include "core/wire/protocol/fetch_request.hpp"
+#include "core/wire/protocol/fetch_response.hpp"
+#include "core/wire/protocol/vote_request.hpp"
+#include "core/wire/protocol/vote_response.hpp"
 
 namespace moldau::scenarios {
 namespace {

@@ -3,18 +3,18 @@
 
 #include <chrono>
 
-#include "metadata/image.hpp"
-#include "metadata/reassignment.hpp"
+#include "server/metadata/image.hpp"
+#include "server/metadata/reassignment.hpp"
 #include "tests/sim/cluster_operator.hpp"
 #include "tests/sim/share_clients.hpp"
-#include "wire/protocol/alter_share_group_offsets_request.hpp"
-#include "wire/protocol/alter_share_group_offsets_response.hpp"
-#include "wire/protocol/find_coordinator_request.hpp"
-#include "wire/protocol/find_coordinator_response.hpp"
-#include "wire/protocol/share_acknowledge_request.hpp"
-#include "wire/protocol/share_acknowledge_response.hpp"
-#include "wire/protocol/share_fetch_request.hpp"
-#include "wire/protocol/share_fetch_response.hpp"
+#include "core/wire/protocol/alter_share_group_offsets_request.hpp"
+#include "core/wire/protocol/alter_share_group_offsets_response.hpp"
+#include "core/wire/protocol/find_coordinator_request.hpp"
+#include "core/wire/protocol/find_coordinator_response.hpp"
+#include "core/wire/protocol/share_acknowledge_request.hpp"
+#include "core/wire/protocol/share_acknowledge_response.hpp"
+#include "core/wire/protocol/share_fetch_request.hpp"
+#include "core/wire/protocol/share_fetch_response.hpp"
 
 namespace moldau::scenarios {
 namespace {

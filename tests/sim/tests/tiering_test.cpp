@@ -2,14 +2,14 @@
 
 #include <chrono>
 
-#include "broker/node.hpp"
-#include "metadata/image.hpp"
-#include "metadata/remote_log.hpp"
-#include "replica/partition.hpp"
+#include "server/broker/node.hpp"
+#include "server/metadata/image.hpp"
+#include "server/metadata/remote_log.hpp"
+#include "server/replica/partition.hpp"
 #include "tests/sim/session.hpp"
 #include "tests/sim/tiering_checks.hpp"
-#include "wire/protocol/fetch_request.hpp"
-#include "wire/protocol/fetch_response.hpp"
+#include "core/wire/protocol/fetch_request.hpp"
+#include "core/wire/protocol/fetch_response.hpp"
 
 namespace moldau::scenarios {
 namespace {

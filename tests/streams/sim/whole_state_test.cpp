@@ -10,7 +10,7 @@
 #include <utility>
 #include <vector>
 
-#include "data/streams_commit_notes.hpp"
+#include "core/values/streams_commit_notes.hpp"
 #include "tests/streams/sim/batch_step.hpp"
 #include "tests/streams/sim/streams_world.hpp"
 

@@ -157,8 +157,8 @@ class Code(PageTest):
         self.check_client("client.md", "## Share consumer", names, 2)
 
     def test_every_security_property_that_the_client_reads_is_described(self):
-        names = in_code(r'"((?:ssl|sasl|https|enable)\.[a-z.]*[a-z])"', "src/security/sasl/client_settings.cpp",
-                        "src/security/tls/settings.cpp")
+        names = in_code(r'"((?:ssl|sasl|https|enable)\.[a-z.]*[a-z])"', "src/core/security/sasl/client_settings.cpp",
+                        "src/core/security/tls/settings.cpp")
         known = in_code(r"[a-z.]+", "src/client/known_properties.cpp")
         # The TLS library accepts it for brokers and clients alike, and never reads it.
         names = (names & known | {"security.protocol"}) - {"ssl.secure.random.implementation"}
@@ -173,7 +173,7 @@ class Code(PageTest):
 
     def test_every_series_of_a_node_is_described(self):
         """The broker's own tests compare the page with a scrape. This also finds series that only some nodes have."""
-        names = in_code(r'"((?:kafka|moldau|process)_[a-z0-9_]*[a-z0-9])",\s*"', "src/broker/**/*.?pp", "apps/moldau/*.?pp")
+        names = in_code(r'"((?:kafka|moldau|process)_[a-z0-9_]*[a-z0-9])",\s*"', "src/server/broker/**/*.?pp", "apps/moldau/*.?pp")
         self.assert_described(names, PAGES["metrics.md"], 80)
 
     def test_the_series_of_connect_and_streams_are_those_that_they_serve(self):

@@ -4,7 +4,7 @@
 #include <random>
 
 #include "common/text/csv_reader.hpp"
-#include "data/java_text.hpp"
+#include "core/values/java_text.hpp"
 
 namespace moldau::connectors {
 namespace {

@@ -2,10 +2,10 @@
 
 #include <algorithm>
 
-#include "bytes/endian.hpp"
+#include "core/bytes/endian.hpp"
 #include "client/group/group_protocol.hpp"
-#include "wire/reader.hpp"
-#include "wire/writer.hpp"
+#include "core/wire/reader.hpp"
+#include "core/wire/writer.hpp"
 
 namespace moldau::client {
 namespace {

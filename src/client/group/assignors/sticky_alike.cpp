@@ -1,7 +1,7 @@
 #include <algorithm>
 #include <list>
 
-#include "base/assert.hpp"
+#include "core/base/assert.hpp"
 #include "client/group/assignors/sticky.hpp"
 
 namespace moldau::client::assignors {

@@ -13,7 +13,7 @@
 #include <utility>
 
 #include "moldau/client/admin.hpp"
-#include "rt/spawn.hpp"
+#include "core/rt/spawn.hpp"
 #include "streams/operators/join_lookups.hpp"
 #include "streams/runtime/application/application_impl.hpp"
 #include "streams/runtime/application/host_and_port.hpp"

@@ -12,10 +12,10 @@
 #include <utility>
 #include <vector>
 
-#include "config/property_parser.hpp"
+#include "core/config/property_parser.hpp"
 #include "moldau/client/io_thread.hpp"
 #include "moldau/streams/application.hpp"
-#include "rt/world.hpp"
+#include "core/rt/world.hpp"
 #include "streams/runtime/application/client_settings.hpp"
 #include "streams/runtime/application/host_and_port.hpp"
 

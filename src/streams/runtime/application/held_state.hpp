@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "moldau/core/ids.hpp"
-#include "rt/world.hpp"
+#include "core/rt/world.hpp"
 #include "streams/runtime/checks/key_check.hpp"
 #include "streams/runtime/checks/key_placement.hpp"
 #include "streams/runtime/group/group_layout.hpp"

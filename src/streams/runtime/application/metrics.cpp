@@ -1,4 +1,4 @@
-#include "base/metrics.hpp"
+#include "core/base/metrics.hpp"
 
 #include <array>
 #include <memory>

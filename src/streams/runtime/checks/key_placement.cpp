@@ -4,7 +4,7 @@
 #include <array>
 #include <cmath>
 
-#include "bytes/murmur2.hpp"
+#include "core/bytes/murmur2.hpp"
 
 namespace moldau::streams {
 namespace {

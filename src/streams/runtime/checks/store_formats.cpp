@@ -10,7 +10,7 @@
 #include <set>
 #include <string>
 
-#include "bytes/murmur2.hpp"
+#include "core/bytes/murmur2.hpp"
 #include "streams/runtime/checks/table_topics.hpp"
 
 namespace moldau::streams {

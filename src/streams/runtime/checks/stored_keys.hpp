@@ -2,7 +2,7 @@
 
 #include "moldau/client/admin.hpp"
 #include "moldau/client/consumer.hpp"
-#include "rt/task.hpp"
+#include "core/rt/task.hpp"
 #include "streams/topology/plan.hpp"
 
 namespace moldau::streams {

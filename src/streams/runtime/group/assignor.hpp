@@ -12,7 +12,7 @@
 
 #include "moldau/client/assignor.hpp"
 #include "moldau/streams/application.hpp"
-#include "rt/world.hpp"
+#include "core/rt/world.hpp"
 #include "streams/runtime/application/held_state.hpp"
 #include "streams/runtime/group/group_format.hpp"
 #include "streams/topology/plan.hpp"

@@ -5,10 +5,10 @@
 #include <string_view>
 #include <utility>
 
-#include "bytes/varint.hpp"
-#include "wire/reader.hpp"
-#include "wire/streams/subscription_info_data.hpp"
-#include "wire/writer.hpp"
+#include "core/bytes/varint.hpp"
+#include "core/wire/reader.hpp"
+#include "core/wire/streams/subscription_info_data.hpp"
+#include "core/wire/writer.hpp"
 
 namespace moldau::streams {
 namespace {

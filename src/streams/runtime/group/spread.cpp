@@ -6,7 +6,7 @@
 #include <tuple>
 #include <utility>
 
-#include "base/assert.hpp"
+#include "core/base/assert.hpp"
 #include "streams/runtime/group/even_out.hpp"
 
 /// Tasks and copies go to instances first, then to the threads of each instance.

@@ -5,7 +5,7 @@
 
 #include <set>
 
-#include "bytes/murmur2.hpp"
+#include "core/bytes/murmur2.hpp"
 #include "streams/state/replaced_rows.hpp"
 #include "streams/topology/plan.hpp"
 

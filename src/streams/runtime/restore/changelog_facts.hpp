@@ -10,7 +10,7 @@
 
 #include "moldau/client/admin.hpp"
 #include "moldau/client/consumer.hpp"
-#include "rt/task.hpp"
+#include "core/rt/task.hpp"
 #include "streams/runtime/task/live_task.hpp"
 
 /// The checks between a task's local state and its changelogs, for active tasks and standbys alike.

@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "moldau/client/consumer.hpp"
-#include "rt/task.hpp"
+#include "core/rt/task.hpp"
 #include "streams/runtime/restore/global_state.hpp"
 #include "streams/runtime/thread/sender.hpp"
 #include "streams/runtime/thread/thread_services.hpp"

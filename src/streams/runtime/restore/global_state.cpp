@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/assert.hpp"
+#include "core/base/assert.hpp"
 
 /// The checkpoint under a store's own name holds its topic's id and number of partitions, or position 0 if the rows are
 /// invalid. Each partition has another one.

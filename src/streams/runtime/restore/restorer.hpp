@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "moldau/client/consumer.hpp"
-#include "rt/task.hpp"
+#include "core/rt/task.hpp"
 #include "streams/runtime/thread/task_set.hpp"
 
 namespace moldau::streams {

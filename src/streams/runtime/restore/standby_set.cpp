@@ -6,7 +6,7 @@
 #include <set>
 #include <utility>
 
-#include "base/assert.hpp"
+#include "core/base/assert.hpp"
 #include "streams/runtime/task/failures.hpp"
 
 namespace moldau::streams {

@@ -12,8 +12,8 @@
 
 #include "moldau/client/admin.hpp"
 #include "moldau/client/consumer.hpp"
-#include "rt/event.hpp"
-#include "rt/task.hpp"
+#include "core/rt/event.hpp"
+#include "core/rt/task.hpp"
 #include "streams/runtime/group/assignor.hpp"
 #include "streams/runtime/restore/changelog_facts.hpp"
 #include "streams/runtime/task/live_task.hpp"

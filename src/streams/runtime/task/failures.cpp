@@ -5,7 +5,7 @@
 #include <exception>
 #include <vector>
 
-#include "base/assert.hpp"
+#include "core/base/assert.hpp"
 #include "moldau/streams/application.hpp"
 #include "streams/runtime/task/task.hpp"
 

@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-#include "base/assert.hpp"
+#include "core/base/assert.hpp"
 #include "streams/runtime/checks/processor_keys.hpp"
 #include "streams/runtime/checks/store_formats.hpp"
 #include "streams/runtime/task/failures.hpp"

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <set>
 
-#include "base/assert.hpp"
+#include "core/base/assert.hpp"
 
 namespace moldau::streams {
 namespace {

@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-#include "base/assert.hpp"
+#include "core/base/assert.hpp"
 #include "streams/runtime/task/failures.hpp"
 #include "streams/runtime/task/task_node.hpp"
 #include "streams/runtime/time/ordered_node.hpp"

@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-#include "base/topic_name.hpp"
+#include "core/base/topic_name.hpp"
 #include "streams/operators/producer_jitter.hpp"
 #include "streams/runtime/task/change_format.hpp"
 #include "streams/runtime/task/failures.hpp"

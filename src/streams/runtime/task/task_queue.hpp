@@ -8,7 +8,7 @@
 #include <utility>
 
 #include "moldau/client/consumer.hpp"
-#include "rt/world.hpp"
+#include "core/rt/world.hpp"
 #include "streams/runtime/checks/key_check.hpp"
 #include "streams/runtime/checks/partition_check.hpp"
 #include "streams/runtime/task/task.hpp"

@@ -10,8 +10,8 @@
 #include <vector>
 
 #include "moldau/client/admin.hpp"
-#include "rt/event.hpp"
-#include "rt/task.hpp"
+#include "core/rt/event.hpp"
+#include "core/rt/task.hpp"
 #include "streams/runtime/thread/task_set.hpp"
 
 namespace moldau::streams {

@@ -15,7 +15,7 @@
 #include "moldau/client/producer.hpp"
 #include "moldau/client/transaction.hpp"
 #include "moldau/streams/application.hpp"
-#include "rt/task.hpp"
+#include "core/rt/task.hpp"
 #include "streams/runtime/task/task.hpp"
 #include "streams/runtime/thread/kept_record.hpp"
 

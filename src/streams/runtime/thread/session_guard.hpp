@@ -3,9 +3,9 @@
 #include <functional>
 
 #include "moldau/client/consumer.hpp"
-#include "rt/event.hpp"
-#include "rt/task.hpp"
-#include "rt/world.hpp"
+#include "core/rt/event.hpp"
+#include "core/rt/task.hpp"
+#include "core/rt/world.hpp"
 
 namespace moldau::streams {
 

@@ -13,8 +13,8 @@
 
 #include "moldau/client/admin.hpp"
 #include "moldau/client/consumer.hpp"
-#include "rt/spawn.hpp"
-#include "rt/task.hpp"
+#include "core/rt/spawn.hpp"
+#include "core/rt/task.hpp"
 #include "streams/runtime/group/assignor.hpp"
 #include "streams/runtime/restore/restorer.hpp"
 #include "streams/runtime/restore/standby_set.hpp"

@@ -6,7 +6,7 @@
 #include <optional>
 #include <vector>
 
-#include "base/assert.hpp"
+#include "core/base/assert.hpp"
 #include "streams/runtime/task/live_task.hpp"
 #include "streams/runtime/thread/thread_services.hpp"
 

@@ -9,7 +9,7 @@
 #include <utility>
 
 #include "moldau/streams/application.hpp"
-#include "rt/world.hpp"
+#include "core/rt/world.hpp"
 #include "streams/runtime/application/client_settings.hpp"
 #include "streams/runtime/application/held_state.hpp"
 #include "streams/runtime/application/status_board.hpp"

@@ -7,7 +7,7 @@
 #include <utility>
 #include <vector>
 
-#include "rt/world.hpp"
+#include "core/rt/world.hpp"
 #include "streams/operators/operator_time.hpp"
 #include "streams/topology/topology_parts.hpp"
 

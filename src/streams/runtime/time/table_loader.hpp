@@ -8,7 +8,7 @@
 
 #include "moldau/client/admin.hpp"
 #include "moldau/client/consumer.hpp"
-#include "rt/task.hpp"
+#include "core/rt/task.hpp"
 #include "streams/runtime/thread/task_set.hpp"
 #include "streams/runtime/thread/thread_services.hpp"
 

@@ -6,7 +6,7 @@
 
 #include "moldau/client/admin.hpp"
 #include "moldau/client/consumer.hpp"
-#include "rt/task.hpp"
+#include "core/rt/task.hpp"
 #include "streams/runtime/topics/offset_metadata.hpp"
 #include "streams/topology/plan.hpp"
 

@@ -6,7 +6,7 @@
 #include "moldau/client/admin.hpp"
 #include "moldau/client/consumer.hpp"
 #include "moldau/streams/application.hpp"
-#include "rt/task.hpp"
+#include "core/rt/task.hpp"
 #include "streams/topology/plan.hpp"
 
 namespace moldau::streams {

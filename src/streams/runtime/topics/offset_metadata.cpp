@@ -9,11 +9,11 @@
 #include <utility>
 #include <vector>
 
-#include "base/assert.hpp"
-#include "bytes/murmur2.hpp"
-#include "bytes/varint.hpp"
-#include "data/base64.hpp"
-#include "data/streams_commit_notes.hpp"
+#include "core/base/assert.hpp"
+#include "core/bytes/murmur2.hpp"
+#include "core/bytes/varint.hpp"
+#include "core/values/base64.hpp"
+#include "core/values/streams_commit_notes.hpp"
 #include "streams/state/big_endian.hpp"
 
 /// The text is Base64. Its bytes begin as in Kafka Streams: version 2, the partition's time (int64) and, unless the

@@ -5,8 +5,8 @@
 #include <future>
 #include <string>
 
-#include "rt/spawn.hpp"
-#include "rt_asio/loop_thread.hpp"
+#include "core/rt/spawn.hpp"
+#include "core/real_world/loop_thread.hpp"
 
 namespace moldau::testing {
 namespace {

@@ -1,0 +1,84 @@
+#pragma once
+
+#include <atomic>
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <span>
+#include <string>
+#include <vector>
+
+#include "server/balance/plan.hpp"
+#include "admin/cli/cluster/cluster_throttles.hpp"
+#include "admin/cli/cluster/move_progress.hpp"
+#include "admin/cli/io/io.hpp"
+#include "moldau/client/admin.hpp"
+#include "moldau/core/result.hpp"
+
+namespace moldau::cli {
+
+/// SIGINT and SIGTERM end the process at once until `defer`, and are only noted from then on. Make it before any
+/// client: threads that exist already would still get the signals.
+class move_interruption {
+ public:
+  move_interruption();
+
+  void defer() { is_deferred_ = true; }
+  [[nodiscard]] bool has_come() const { return has_come_; }
+
+ private:
+  std::atomic<bool> is_deferred_ = false;
+  std::atomic<bool> has_come_ = false;
+  io::on_interrupt on_interrupt_;
+};
+
+/// Carries moves out in waves, with Kafka's admin requests alone, and reports progress on standard error.
+///
+/// It waits out brokers and controllers that are down. Errors of all calls: `errc::cancelled` after SIGINT or SIGTERM;
+/// the wave in progress then goes on, throttled.
+class cluster_mover {
+ public:
+  struct options {
+    /// Bytes per second and broker; 0: unthrottled. Nothing: the rates of an interrupted run, or else the default.
+    std::optional<std::int64_t> throttle;
+    std::int64_t default_throttle = std::int64_t{100} << 20U;
+    std::size_t wave_moves = 50;
+    /// How long a broker's metadata may lag behind the controller's.
+    std::int64_t metadata_lag_ms = 15'000;
+  };
+
+  cluster_mover(client::admin& admin, move_interruption& interruption, options chosen);
+
+  /// Reads the throttles, and changes nothing. Call it first.
+  [[nodiscard]] result<void> prepare(bool is_resuming);
+  /// Waits for `ongoing`, then makes the `planned` moves. One that concerns an ongoing move replaces its target.
+  [[nodiscard]] result<void> run(std::vector<balance::move> ongoing, const std::vector<balance::move>& planned);
+  /// Lets the preferred replicas lead these partitions; without a list, all.
+  [[nodiscard]] result<void> elect_leaders(const std::optional<std::vector<topic_partition>>& partitions);
+  /// Leaves them alone while any reassignment is in progress.
+  [[nodiscard]] result<void> remove_throttles();
+  /// Repeats `call` while it fails for a temporary reason.
+  [[nodiscard]] result<void> retry(const std::function<result<void>()>& call);
+  [[nodiscard]] result<void> pause(std::int64_t time_ms) const;
+
+ private:
+  using moves = std::span<const balance::move>;
+
+  [[nodiscard]] result<void> throttle(moves wave);
+  [[nodiscard]] result<void> start(moves wave);
+  [[nodiscard]] result<void> await(moves wave, moves waiting, move_progress& progress);
+  /// Errors: `invalid_replica_assignment` if a partition has ended elsewhere.
+  [[nodiscard]] result<void> verify(moves wave);
+  /// Prints each text once in a row.
+  void note(std::string text);
+
+  client::admin& admin_;
+  const move_interruption& interruption_;
+  options options_;
+  move_throttles throttles_;
+  std::string last_note_;
+  std::int64_t next_line_ms_ = 0;
+};
+
+}  // namespace moldau::cli

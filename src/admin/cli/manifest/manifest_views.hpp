@@ -1,0 +1,16 @@
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "admin/cli/context.hpp"
+#include "admin/manifest/planner.hpp"
+#include "moldau/client/admin.hpp"
+
+namespace moldau::cli {
+
+/// A refusal for each new or changed materialized view that the worker would accept, and then stop.
+[[nodiscard]] result<std::vector<std::string>> check_changed_views(const context& in, client::admin& admin,
+                                                                   const manifest::change_set& changes);
+
+}  // namespace moldau::cli

@@ -1,2 +1,0 @@
-file(GLOB tables CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/tables/*.cpp)
-moldau_library(config DEPS base data SOURCES ${tables} COLD .)

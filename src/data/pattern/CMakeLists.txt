@@ -1,4 +1,0 @@
-# data/java_pattern.hpp. It is a library by itself because the client needs it, and none of data's other dependencies.
-pkg_check_modules(pcre2 REQUIRED IMPORTED_TARGET GLOBAL libpcre2-8)
-moldau_library(java_pattern DEPS core)
-target_link_libraries(moldau_java_pattern PRIVATE fmt::fmt PkgConfig::pcre2)

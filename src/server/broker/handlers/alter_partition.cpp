@@ -1,0 +1,12 @@
+#include "server/broker/controller_call.hpp"
+#include "server/broker/handlers.hpp"
+#include "core/wire/protocol/alter_partition_request.hpp"
+#include "core/wire/protocol/alter_partition_response.hpp"
+
+namespace moldau::broker {
+
+rt::task<answer> alter_partition(shard& at, request& what) {
+  return serve_by_controller<wire::protocol::alter_partition_request>(at, what);
+}
+
+}  // namespace moldau::broker

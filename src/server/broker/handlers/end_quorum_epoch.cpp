@@ -1,0 +1,10 @@
+#include "server/broker/handlers.hpp"
+#include "server/broker/raft_call.hpp"
+
+namespace moldau::broker {
+
+rt::task<answer> end_quorum_epoch(shard& at, request& what) {
+  return serve_voter<wire::protocol::end_quorum_epoch_request, wire::protocol::end_quorum_epoch_response>(at, what);
+}
+
+}  // namespace moldau::broker

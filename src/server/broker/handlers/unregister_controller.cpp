@@ -1,0 +1,12 @@
+#include "server/broker/controller_call.hpp"
+#include "server/broker/handlers.hpp"
+#include "core/wire/protocol/unregister_controller_request.hpp"
+#include "core/wire/protocol/unregister_controller_response.hpp"
+
+namespace moldau::broker {
+
+rt::task<answer> unregister_controller(shard& at, request& what) {
+  return serve_by_controller<wire::protocol::unregister_controller_request>(at, what);
+}
+
+}  // namespace moldau::broker

@@ -1,0 +1,80 @@
+// How an unformatted node gets its cluster id.
+//
+// The id is provisional until the node knows of a committed record: a founder may die before anybody has heard its id,
+// and then takes that of the next leader. A replica adopts its leader's id before it appends, so all leaders after the
+// first commit have the same one.
+#include <fmt/format.h>
+
+#include "server/broker/quorum/founding.hpp"
+#include "server/broker/quorum/metadata_log.hpp"
+#include "server/broker/wiring/random_uuid.hpp"
+
+namespace moldau::broker {
+namespace {
+
+constexpr std::int64_t cluster_id_retry_ms = 50;
+
+}  // namespace
+
+bool metadata_log::is_same_cluster(const std::optional<std::string_view>& id) const {
+  return !id || cluster_id_.empty() || *id == cluster_id_ || (!is_formatted_ && !quorum_.is_leader());
+}
+
+bool metadata_log::has_leaders_cluster_id() const {
+  return is_formatted_ || id_adopted_in_ == quorum_.epoch();
+}
+
+rt::task<result<void>> metadata_log::found_cluster() {
+  const leader_epoch epoch = quorum_.epoch();
+  // All voters are empty, but kafka-storage may have formatted some of them.
+  while (cluster_id_.empty() && quorum_.is_leader() && quorum_.epoch() == epoch) {
+    const raft::voter_set voters = quorum_.voters();
+    std::size_t without_id = 1;
+    for (const raft::voter& voter : voters) {
+      if (voter.key.id == options_.quorum.self.id || voter.endpoints.empty()) continue;
+      auto id = co_await ask_cluster_id(world_, *options_.connections, address_of(voter.endpoints),
+                                        options_.request_timeout_ms);
+      if (stopping_ || failed_) co_return fail(errc::closed, "this node is stopping");
+      if (id && !id->empty()) co_return co_await adopt_cluster_id(*std::move(id));
+      if (id) ++without_id;
+    }
+    if (without_id * 2 > voters.size()) break;
+    co_await pause(cluster_id_retry_ms);
+    if (stopping_ || failed_) co_return fail(errc::closed, "this node is stopping");
+  }
+  co_return co_await adopt_cluster_id(cluster_id_.empty() ? random_uuid(world_).to_string() : cluster_id_);
+}
+
+rt::task<result<void>> metadata_log::adopt_cluster_id(std::string id) {
+  const auto held = co_await changing_id_.lock();
+  if (is_formatted_) co_return result<void>{};
+  cluster_id_ = id;
+  co_return co_await files_.write_marker(metadata_marker::provisional_cluster_id, std::move(id));
+}
+
+rt::task<result<void>> metadata_log::confirm_cluster_id() {
+  const auto held = co_await changing_id_.lock();
+  MOLDAU_ASSERT(!cluster_id_.empty());
+  is_formatted_ = true;
+  MOLDAU_CO_TRY(co_await options_.on_cluster_id(cluster_id_));
+  co_return co_await files_.remove_marker(metadata_marker::provisional_cluster_id);
+}
+
+void metadata_log::note_refusal(const rt::endpoint& from, errc code) {
+  if (code != errc::inconsistent_cluster_id || !is_formatted_) {
+    refused_by_.erase(from);
+  } else if (refused_by_.insert(from).second) {
+    logger_.error(
+        "the node at {} belongs to another cluster than {}, which this node's directories are formatted for. This node "
+        "keeps its data. If that node lost its disk and created a new cluster: stop it, empty its directories, and "
+        "start it with the other controllers in its controller.quorum.bootstrap.servers; if it was the only "
+        "controller, restore its directories from a copy",
+        from.to_string(), cluster_id_);
+  }
+}
+
+bool metadata_log::is_refused() const {
+  return !quorum_.has_live_leader() && refused_by_.size() * 2 > other_controllers().size();
+}
+
+}  // namespace moldau::broker

@@ -1,0 +1,50 @@
+#pragma once
+
+#include <list>
+#include <map>
+#include <memory>
+#include <utility>
+
+#include "server/broker/replication/fetch_lane.hpp"
+#include "server/broker/replication/sync_reporter.hpp"
+#include "moldau/core/ids.hpp"
+#include "moldau/core/topic_partition.hpp"
+#include "server/replica/partition.hpp"
+#include "core/rt/task.hpp"
+
+namespace moldau::broker {
+
+class shard;
+
+/// Keeps this core's followers up to date, each by one of the lanes to its leader. Lives on the core.
+class replica_fetcher {
+ public:
+  explicit replica_fetcher(shard& at);
+
+  /// The partition's role may have changed: from now on it is fetched from its leader, or not at all.
+  void update(replica::partition& partition);
+  /// Stops fetching for the partition and closes it; returns when its last user has left, and it is destroyed.
+  rt::task<void> close(std::unique_ptr<replica::partition> partition);
+  /// The metadata has changed.
+  void try_again();
+  /// Fetches nothing more, but doesn't wait for the disk.
+  void halt();
+  rt::task<void> stop();
+
+ private:
+  using lane_key = std::pair<broker_id, unsigned>;
+
+  void forget(const topic_id_partition& id);
+
+  shard& shard_;
+  std::unique_ptr<base::counter> checks_;
+  /// By leader.
+  std::map<broker_id, std::shared_ptr<sync_reporter>> reporters_;
+  std::map<lane_key, std::unique_ptr<fetch_lane>> lanes_;
+  std::map<topic_id_partition, fetch_lane*> lane_of_;
+  /// Not owned by the frames of `close`: a simulated kill destroys those before the frames that still use a partition.
+  std::list<std::unique_ptr<replica::partition>> closing_;
+  bool stopping_ = false;
+};
+
+}  // namespace moldau::broker

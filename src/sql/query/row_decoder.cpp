@@ -1,0 +1,247 @@
+#include "sql/query/row_decoder.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+#include <limits>
+
+#include "core/base/assert.hpp"
+#include "core/values/json.hpp"
+#include "core/values/logical_types.hpp"
+
+namespace moldau::sql {
+namespace {
+
+constexpr std::string_view sample_remedy = "--sample-all infers the columns from all records";
+
+std::vector<std::string> chosen_fields(const topic_layout& layout, std::span<const std::size_t> columns) {
+  std::vector<std::string> out;
+  for (const std::size_t index : columns) {
+    if (layout.sources.at(index) == column_source::field) out.push_back(layout.columns[index].field);
+  }
+  for (const std::size_t index : columns) {
+    for (const std::string& other : layout.columns[index].history.other_fields) {
+      if (std::ranges::find(out, other) == out.end()) out.push_back(other);
+    }
+  }
+  return out;
+}
+
+connect::value bytes_or_null(const std::optional<bytes_view>& bytes) {
+  return bytes ? connect::value::bytes(*bytes) : connect::value();
+}
+
+connect::value stored_record(const record_view& record) {
+  std::vector<connect::value> headers;
+  for (const header_view& header : record.headers)
+    headers.insert(headers.end(), {header.key, bytes_or_null(header.value)});
+  return connect::value::map({{"timestamp", record.timestamp_ms},
+                              {"key", bytes_or_null(record.key)},
+                              {"value", bytes_or_null(record.value)},
+                              {"headers", connect::value::array(headers)}});
+}
+
+std::string shorten(std::string text) {
+  std::size_t size = 100;
+  if (text.size() <= size) return text;
+  while (size > 0 && (static_cast<unsigned char>(text[size]) & 0xc0U) == 0x80U) --size;
+  return text.substr(0, size) + "...";
+}
+
+std::string describe_cell(const records::cell& from) {
+  if (from.kind == records::cell_kind::json_number) return std::string(from.number.text);
+  if (from.kind == records::cell_kind::json) return std::string(from.text);
+  if (from.kind == records::cell_kind::text) return data::to_json(from.text);
+  if (from.kind != records::cell_kind::value) return "the field's default";
+  return data::to_json(data::to_readable(from.type != nullptr ? *from.type : connect::schema(), from.value));
+}
+
+std::string describe_misfit(std::string value, const column& wanted) {
+  return fmt::format("{} doesn't fit the column {} of type {}", shorten(std::move(value)), quote_name(wanted.name),
+                     shorten(type_text(wanted)));
+}
+
+/// Whether the reader has already given such a record the defaults of its own type.
+bool is_resolved(records::form form, const records::reader_options& options) {
+  return options.history && (form == records::form::avro || form == records::form::protobuf);
+}
+
+/// PostgreSQL doesn't log a large value that an update leaves unchanged, so the event has a placeholder.
+result<void> check_available(const records::cell& from, const column& wanted) {
+  std::string_view text = from.kind == records::cell_kind::text ? from.text : "";
+  if (from.kind == records::cell_kind::value)
+    text = as_text((from.value.items().size() == 1 ? from.value.items()[0] : from.value).bytes());
+  if (text != "__debezium_unavailable_value") return {};
+  return fail(
+      errc::invalid_record,
+      fmt::format(
+          "the row's last update lacks the large value of {}; leave that column out, or set REPLICA IDENTITY FULL on "
+          "the source's table and take a new snapshot",
+          quote_name(wanted.name)));
+}
+
+/// Whether the row is older than its column, and has a value that the table may not have.
+bool is_from_dropped_column(const records::cell& from, const column& wanted, const record_view& record) {
+  const auto& reused_after_ms = wanted.history.reused_after_ms;
+  if (!reused_after_ms || record.timestamp_ms > *reused_after_ms) return false;
+  return from.kind == records::cell_kind::null ? wanted.may_be_backfilled : from.kind != records::cell_kind::missing;
+}
+
+}  // namespace
+
+connect::value header_map(std::span<const header_view> headers) {
+  std::vector<connect::value::entry> entries;
+  for (const header_view& header : headers) {
+    std::erase_if(entries, [&](const auto& entry) { return entry.first.text() == header.key; });
+    entries.emplace_back(header.key, bytes_or_null(header.value));
+  }
+  return connect::value::map(entries);
+}
+
+connect::value operation_name(data::row_operation operation, const record_view& record) {
+  static constexpr std::array names = {"", "snapshot", "insert", "update", "delete", "truncate"};
+  static_assert(names.size() == static_cast<std::size_t>(data::row_operation::truncate) + 1);
+  if (operation == data::row_operation::none) return {};
+  return record.value ? names.at(static_cast<std::size_t>(operation)) : "tombstone";
+}
+
+row_decoder::row_decoder(const topic_layout& layout, row_options options)
+    : layout_(layout),
+      options_(std::move(options)),
+      field_names_(chosen_fields(layout, options_.columns)),
+      fields_(layout.values, field_names_),
+      keys_(layout.keys),
+      values_(layout.values),
+      known_fields_(layout.fields()) {
+  MOLDAU_ASSERT(!options_.columns.empty());
+  for (const std::size_t index : options_.columns) {
+    buffers_.emplace_back(layout.columns[index]);
+    reads_fields_ |= layout.sources[index] == column_source::field || layout.sources[index] == column_source::operation;
+  }
+  reads_fields_ |= options_.is_current_table && !layout.fields().empty();
+  options_.needs_all_fields &= !field_names_.empty() && !layout.fields().front().is_declared;
+}
+
+void row_decoder::truncate(std::size_t rows) {
+  for (column_buffer& buffer : buffers_) buffer.truncate(rows);
+}
+
+std::unexpected<error> row_decoder::refuse_misfit(const std::string& what) {
+  has_misfit_ = true;
+  return fail(errc::invalid_record, fmt::format("{}; {}", what, sample_remedy));
+}
+
+result<void> row_decoder::append(partition_id partition, const record_view& record) {
+  const std::size_t rows = size();
+  lost_column_ = nullptr;
+  auto done = append_row(partition, record);
+  if (!done) truncate(rows);
+  return done;
+}
+
+result<records::row_view> row_decoder::read_fields(const record_view& record) {
+  if (!reads_fields_) return records::row_view{};
+  auto row = fields_.read(record);
+  if (!row && row.error().code == errc::invalid_record) {
+    row.error().message += "; --value-type string or bytes reads the values as they are";
+  }
+  return row;
+}
+
+result<void> row_decoder::check_all_fields(const record_view& record) {
+  MOLDAU_TRY_ASSIGN(const records::decoded value, values_.read_fields(record));
+  MOLDAU_TRY_ASSIGN(const data::row_change change, data::read_row(value.content));
+  const auto unknown = known_fields_.find_unknown(change.row.value);
+  if (!unknown) return {};
+  return refuse_misfit(fmt::format("the field {} has no column", quote_name(shorten(*unknown))));
+}
+
+const records::cell& row_decoder::find_renamed_cell(std::size_t buffer, const records::row_view& row,
+                                                    const records::cell& own) {
+  const column& wanted = buffers_[buffer].type();
+  for (const std::string& other : wanted.history.other_fields) {
+    const records::cell& cell =
+        row.cells[static_cast<std::size_t>(std::ranges::find(field_names_, other) - field_names_.begin())];
+    if (cell.kind != records::cell_kind::missing) return cell;
+  }
+  // A tombstone has no fields, and a delete may have only those of the key.
+  const bool has_row = row.operation != data::row_operation::remove && row.operation != data::row_operation::truncate;
+  if (has_row && !wanted.history.possible_names.empty()) renamed_columns_.insert(&wanted);
+  const bool is_plain_json = row.operation == data::row_operation::none && row.form == records::form::json;
+  if (has_row && !is_plain_json && wanted.history.presence == column_presence::present) lost_column_ = &wanted;
+  return own;
+}
+
+result<void> row_decoder::append_row(partition_id partition, const record_view& record) {
+  MOLDAU_TRY_ASSIGN(const records::row_view row, read_fields(record));
+  const bool is_removal =
+      row.operation == data::row_operation::remove || row.operation == data::row_operation::truncate;
+  if (is_removal && options_.is_current_table) return {};
+  if (options_.needs_all_fields) MOLDAU_TRY(check_all_fields(record));
+  if (uses_defaults_ == is_resolved(row.form, layout_.values)) {
+    uses_defaults_ = !uses_defaults_;
+    for (column_buffer& buffer : buffers_) buffer.use_defaults(uses_defaults_);
+  }
+  const bool has_defaults =
+      uses_defaults_ && row.operation == data::row_operation::none && row.form != records::form::json;
+  auto next_cell = row.cells.begin();
+  for (std::size_t i = 0; i < buffers_.size(); ++i) {
+    column_buffer& to = buffers_[i];
+    const column_source source = layout_.sources[options_.columns[i]];
+    if (source == column_source::field) {
+      const records::cell& own = *next_cell++;
+      const records::cell& cell = own.kind == records::cell_kind::missing ? find_renamed_cell(i, row, own) : own;
+      if (options_.is_current_table) {
+        MOLDAU_TRY(check_available(cell, to.type()));
+        if (to.type().may_be_backfilled && cell.kind == records::cell_kind::missing)
+          backfilled_columns_.insert(to.type().name);
+        if (is_from_dropped_column(cell, to.type(), record)) reused_columns_.insert(to.type().name);
+      }
+      const connect::typed_value& fallback = to.type().default_value;
+      const bool is_default = has_defaults && cell.kind == records::cell_kind::missing;
+      if (!(is_default ? to.append(fallback.schema, fallback.value) : to.append(cell))) {
+        const std::string what = describe_misfit(describe_cell(cell), to.type());
+        if (to.type().is_declared)
+          return fail(errc::invalid_record, what + "; declare a wider type, such as VARCHAR or JSON");
+        return refuse_misfit(what);
+      }
+    } else if (source == column_source::partition) {
+      to.append_integer(partition.value());
+    } else if (source == column_source::offset) {
+      to.append_integer(record.offset.value());
+    } else {
+      MOLDAU_TRY_ASSIGN(const bool fits, source == column_source::operation
+                                             ? to.append({}, operation_name(row.operation, record))
+                                             : append_part(source, record, to));
+      if (!fits) return refuse_misfit(describe_misfit("the record", to.type()));
+    }
+  }
+  return {};
+}
+
+result<bool> row_decoder::append_part(column_source source, const record_view& record, column_buffer& to) {
+  if (source == column_source::headers) return to.append({}, header_map(record.headers));
+  if (source == column_source::record) return to.append({}, stored_record(record));
+  if (source == column_source::timestamp) {
+    if (record.timestamp_ms < 0) return to.append({}, nullptr);
+    if (record.timestamp_ms > std::numeric_limits<std::int64_t>::max() / 1000) {
+      return fail(
+          errc::invalid_record,
+          fmt::format("the timestamp {} is too large for a count of milliseconds; leave out the column _timestamp",
+                      record.timestamp_ms));
+    }
+    to.append_integer(record.timestamp_ms * 1000);
+    return true;
+  }
+  const bool is_key = source == column_source::key;
+  const std::optional<bytes_view>& bytes = is_key ? record.key : record.value;
+  if (!bytes) return to.append({}, nullptr);
+  if (!(is_key ? layout_.decodes_keys : layout_.decodes_values)) return to.append_bytes(as_text(*bytes));
+  // `_value` shows a record as it was written.
+  MOLDAU_TRY_ASSIGN(const records::decoded decoded, is_key ? keys_.read_fields(record) : values_.read(record));
+  if (is_key) to.use_defaults(!is_resolved(decoded.form, layout_.keys));
+  return to.append(decoded.content.schema, decoded.content.value);
+}
+
+}  // namespace moldau::sql

@@ -1,0 +1,39 @@
+#include "sql/query/view_table.hpp"
+
+#include "sql/records/view_header.hpp"
+#include "sql/query/inference.hpp"
+
+namespace moldau::sql {
+
+void note_view_header(const record_view& record, std::string_view topic, topic_layout& to) {
+  const auto header = records::find_view_header(record.headers);
+  if (!header || *header == to.view_header) return;
+  if (const auto types = records::read_view_header(*header); types && types->name == topic) to.view_header = *header;
+}
+
+result<topic_table::definition> resolve_view(topic_table::definition topic, client::admin& admin,
+                                             bool has_record_column) {
+  const topic_layout& sampled = *topic.layout;
+  std::string header = sampled.view_header;
+  if (header.empty() && sampled.fields().empty()) {
+    // A view without rows has no record that names its columns.
+    MOLDAU_TRY_ASSIGN(view_status status,
+                      read_view_status(*topic.context, admin, topic.ranges.front().partition.topic));
+    header = std::move(status.header);
+  }
+  const auto types = records::read_view_header(header);
+  if (!types) return topic;
+  if (types->key) topic.request.view = table_view::latest;
+  if (sampled.values.form != records::form::detect) return topic;
+  // The sample may also have the columns of a query that has been replaced.
+  topic_layout layout{.keys = sampled.keys, .values = sampled.values, .view_header = header};
+  type_inference row;
+  row.add_schema(types->value);
+  column fields = row.to_column();
+  for (column& field : fields.children) layout.add(column_source::field, std::move(field));
+  if (has_record_column) add_record_column(layout);
+  topic.layout = std::make_shared<topic_layout>(std::move(layout));
+  return topic;
+}
+
+}  // namespace moldau::sql

@@ -1,0 +1,64 @@
+#include "sql/records/view_header.hpp"
+
+#include <fmt/format.h>
+
+#include <utility>
+#include <vector>
+
+#include "core/values/json.hpp"
+#include "sql/records/json_types.hpp"
+
+namespace moldau::records {
+namespace {
+
+using connect::schema_type;
+using connect::value;
+
+value describe_view_type(const connect::schema& type) {
+  if (!type) return {};
+  if (type.type() == schema_type::array) return value::array({describe_view_type(type.items())});
+  if (type.type() == schema_type::map)
+    return value::array({describe_view_type(type.keys()), describe_view_type(type.items())});
+  if (type.type() == schema_type::structure) {
+    std::vector<value::entry> fields;
+    for (std::size_t i = 0; i < type.field_count(); ++i)
+      fields.emplace_back(type.field_name(i), describe_view_type(type.field_type(i)));
+    return value::map(fields);
+  }
+  if (type.name() == connect::decimal_name)
+    return fmt::format("decimal({},{})", type.parameter("connect.decimal.precision").value_or("38"), type.scale());
+  const std::string_view name = find_json_type_name(type);
+  return name.empty() ? "json" : name;
+}
+
+}  // namespace
+
+std::string write_view_header(const view_types& from) {
+  return data::to_json(connect::value::map(
+      {{"name", from.name}, {"key", describe_view_type(from.key)}, {"value", describe_view_type(from.value)}}));
+}
+
+std::optional<view_types> read_view_header(std::string_view text) {
+  const auto json = data::parse_json(text);
+  if (!json || (*json)["value"].map_size() == 0) return std::nullopt;
+  view_types out{.name = std::string((*json)["name"].text()),
+                 .key = parse_json_type((*json)["key"]),
+                 .value = parse_json_type((*json)["value"])};
+  if (!out.value || (!out.key && !(*json)["key"].is_null())) return std::nullopt;
+  return out;
+}
+
+void apply_view_types(const record_view& record, bool is_key, connect::typed_value& json) {
+  const auto header = find_view_header(record.headers);
+  if (!header) return;
+  // Readers recognise a schema by its address, so equal headers must give the same object.
+  thread_local std::string last_header;
+  thread_local std::optional<view_types> last_types;
+  if (*header != last_header) last_types = read_view_header(last_header = *header);
+  if (!last_types) return;
+  const connect::schema& type = is_key ? last_types->key : last_types->value;
+  if (!type) return;
+  if (auto typed = apply_json_type(type, json.value)) json = {type, *std::move(typed)};
+}
+
+}  // namespace moldau::records

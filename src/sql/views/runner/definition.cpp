@@ -1,0 +1,220 @@
+#include "sql/views/runner/definition.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <cctype>
+
+#include "sql/query/topic_catalog.hpp"
+#include "sql/query/topic_table.hpp"
+#include "sql/views/runner/input_windows.hpp"
+
+namespace moldau::views {
+namespace {
+
+const sql::topic_table::definition& source_of(const sql::table& table) {
+  return static_cast<const sql::topic_table&>(table).source();
+}
+
+bool lacks_columns(const sql::topic_table::definition& topic) {
+  return topic.layout->fields().empty() &&
+         std::ranges::all_of(topic.ranges, [](const sql::offset_range& range) { return range.size() == 0; });
+}
+
+std::string explain_missing_columns(const sql::topic_table::definition& topic) {
+  return fmt::format(
+      "'{0}' has neither records nor a schema yet, so its columns are unknown; write a record first, or "
+      "declare them, as in topic('{0}', columns = {{'id': 'BIGINT'}})",
+      topic.ranges.front().partition.topic);
+}
+
+/// Notes an empty topic, which may be the reason why a query can't be planned.
+struct observed_catalog final : sql::catalog {
+  explicit observed_catalog(sql::read_options options) : topics(std::move(options)) {}
+
+  result<std::vector<std::string>> list_tables() override { return topics.list_tables(); }
+  /// The planner refuses other names as files.
+  bool is_table_name(const std::string& name) const override { return topics.is_table_name(name); }
+  result<std::shared_ptr<const sql::table>> open(const sql::table_request& request) override {
+    auto table = topics.open(request);
+    if (table && lacks_columns(source_of(**table))) empty_topic_note = explain_missing_columns(source_of(**table));
+    return table ? show_key_fields(*table) : table;
+  }
+
+  /// The planner finds a captured table's primary key in the children of `_key`, also if that is JSON in text.
+  static std::shared_ptr<const sql::table> show_key_fields(const std::shared_ptr<const sql::table>& table) {
+    sql::topic_table::definition topic = source_of(*table);
+    if (topic.layout->key_fields.empty()) return table;
+    sql::topic_layout layout = *topic.layout;
+    std::ranges::find(layout.columns, "_key", &sql::column::name)->children = layout.key_fields;
+    topic.layout = std::make_shared<sql::topic_layout>(std::move(layout));
+    return std::make_shared<sql::topic_table>(std::move(topic));
+  }
+
+  sql::topic_catalog topics;
+  std::string empty_topic_note;
+};
+
+std::string describe_key(const plan& of) {
+  if (of.key == key_kind::none) return "none";
+  if (of.key == key_kind::row_id) return "a row id";
+  std::vector<std::string> parts;
+  for (const std::size_t index : of.key_columns) parts.push_back(of.columns[index].name + " " + of.columns[index].type);
+  return fmt::format("({})", fmt::join(parts, ", "));
+}
+
+bool is_in_coalesce(const std::string& query, std::string_view name) {
+  const std::string text = sql::fold_case(query);
+  for (std::size_t at = text.find("coalesce"); at != std::string::npos; at = text.find("coalesce", at + 1)) {
+    std::size_t end = std::min(text.find('(', at), text.size());
+    for (int depth = 1; depth > 0 && ++end < text.size();) depth += text[end] == '(' ? 1 : text[end] == ')' ? -1 : 0;
+    if (mentions_name(std::string_view(text).substr(at, end - at), name)) return true;
+  }
+  return false;
+}
+
+/// Refuses a column that a captured table has lost, and gives an ad-hoc query's warnings about its migrations.
+result<void> check_migrations(const sql::table& table, const view_input& input, const std::string& query,
+                              const warning_handler& warn) {
+  const sql::topic_layout& layout = *source_of(table).layout;
+  std::vector<std::size_t> migrated;
+  for (const std::size_t index : input.columns) {
+    const sql::column& one = layout.columns[index];
+    if (layout.sources[index] != sql::column_source::field) continue;
+    const bool is_dropped = one.history.presence == sql::column_presence::lost;
+    const bool may_lack_values = one.history.was_dropped || (one.history.is_partial && one.may_be_backfilled);
+    if (!one.history.possible_names.empty() || (may_lack_values && input.mode != input_mode::records))
+      migrated.push_back(index);
+    if (!is_dropped || !mentions_name(query, one.name) || is_in_coalesce(query, one.name)) continue;
+    std::string message = explain_lost_column(source_of(table).ranges.front().partition.topic, one.name);
+    // The events before the migration still have their values.
+    if (input.mode != input_mode::records) return fail(errc::invalid_request, std::move(message));
+    warn(message);
+  }
+  if (migrated.empty()) return {};
+  // Only the rows show whether a new snapshot has filled the column. The view reports its own errors later.
+  const auto scan = table.scan(std::move(migrated), {});
+  if (!scan) return {};
+  constexpr std::size_t batch_rows = 2048;
+  for (const auto reader = (*scan)->add_reader();;) {
+    if (const auto rows = reader->read(batch_rows); !rows || rows->front().size() == 0) return {};
+  }
+}
+
+}  // namespace
+
+std::string explain_lost_column(std::string_view topic, std::string_view column) {
+  return fmt::format(
+      "the table of '{0}' no longer has the column {1}\n  if it was renamed, use coalesce(new_name, {1}) in the view's "
+      "query; if it was dropped, leave it out",
+      topic, sql::quote_name(column));
+}
+
+bool mentions_name(std::string_view text, std::string_view name) {
+  // Each part of a name with dots may have its own quotes.
+  std::string folded = sql::fold_case(text);
+  for (const std::string_view quoted : {"\".", ".\""}) {
+    for (std::size_t at = 0; (at = folded.find(quoted, at)) != std::string::npos;) folded.replace(at, 2, ".");
+  }
+  const std::string wanted = sql::fold_case(name);
+  const auto is_letter = [&](std::size_t at) {
+    return at < folded.size() && (std::isalnum(static_cast<unsigned char>(folded[at])) != 0 || folded[at] == '_');
+  };
+  for (std::size_t at = folded.find(wanted); at != std::string::npos; at = folded.find(wanted, at + 1)) {
+    if ((at == 0 || !is_letter(at - 1)) && !is_letter(at + wanted.size())) return true;
+  }
+  return false;
+}
+
+result<definition> define_view(sql::read_options options, client::admin& admin, const view_query& query,
+                               std::int64_t now_ms, const std::stop_token& stop) {
+  options.key_type = query.key_type;
+  options.value_type = query.value_type;
+  options.samples_all = query.samples_all;
+  options.skips_bad_records = true;
+  const warning_handler warn = options.on_warning;
+  observed_catalog tables(std::move(options));
+  tables.topics.begin_statement({.stop = stop});
+  auto planned = plan_view(tables, query.text, query.time_zone, warn);
+  if (!planned && planned.error().code == errc::invalid_request && !tables.empty_topic_note.empty())
+    return fail(errc::unknown_topic_or_partition, planned.error().message + "\n  " + tables.empty_topic_note);
+  definition out{.query = query, .created_ms = now_ms};
+  MOLDAU_TRY_ASSIGN(out.plan, std::move(planned));
+  for (const view_input& input : out.plan.inputs) {
+    MOLDAU_TRY_ASSIGN(const auto table, tables.topics.open(input.request));
+    const sql::topic_table::definition& topic = source_of(*table);
+    // `SELECT *` would never get the fields.
+    if (lacks_columns(topic) && input.columns.size() == topic.layout->columns.size())
+      return fail(errc::unknown_topic_or_partition, explain_missing_columns(topic));
+    const std::string& name = topic.ranges.front().partition.topic;
+    MOLDAU_TRY_ASSIGN(const auto described, describe_topic(admin, name));
+    out.inputs.push_back(
+        {name, described ? described->id : topic_id(), topic.layout, !topic.layout->view_header.empty()});
+    for (const sql::offset_range& range : topic.ranges) {
+      out.begins[range.partition] = range.begin;
+      out.ends[range.partition] = range.end;
+    }
+  }
+  MOLDAU_TRY(tables.topics.finish_statement());
+  const std::vector<std::int64_t> windows_ms = find_input_windows_ms(out);
+  for (std::size_t i = 0; i < out.inputs.size(); ++i) out.inputs[i].window_ms = windows_ms[i];
+  for (const view_input& input : out.plan.inputs) {
+    MOLDAU_TRY_ASSIGN(const auto table, tables.topics.open(input.request));
+    MOLDAU_TRY(check_migrations(*table, input, query.text, warn));
+    const bool has_changes = std::ranges::count(source_of(*table).layout->sources, sql::column_source::operation) > 0;
+    if (has_changes && input.mode == input_mode::records && input.request.is_plain_name && !out.plan.is_stateless &&
+        !mentions_name(query.text, "_operation")) {
+      warn(
+          fmt::format("'{0}' has a row for each change of its table, including updates and deletes; write "
+                      "latest('{0}') for the table's current rows, or topic('{0}') if you mean the changes",
+                      source_of(*table).ranges.front().partition.topic));
+    }
+  }
+  return out;
+}
+
+progress initial_progress(const definition& of) {
+  return {.read = of.begins, .clock_us = of.created_ms * 1000, .caught_up_ms = of.created_ms};
+}
+
+std::vector<std::string> list_used_fields(const definition& of, std::size_t input) {
+  const sql::topic_layout& layout = *of.inputs.at(input).layout;
+  const std::vector<std::size_t>& used = of.plan.inputs.at(input).columns;
+  // A query that needs no column, such as a count, still gets the first one.
+  if (const std::string& first = layout.columns.front().name;
+      used.size() == 1 && used.front() == 0 && !sql::fold_case(of.query.text).contains(sql::fold_case(first)) &&
+      std::ranges::count(of.plan.columns, first, &view_column::name) == 0) {
+    return {};
+  }
+  std::vector<std::string> out;
+  for (const std::size_t index : used) {
+    if (layout.sources.at(index) == sql::column_source::field) out.push_back(layout.columns[index].field);
+  }
+  return out;
+}
+
+bool can_resume(const definition& before, const definition& after) {
+  view_query query = after.query;
+  query.samples_all = before.query.samples_all;
+  return query == before.query && before.plan.is_stateless && after.plan.is_stateless &&
+         // A star may have got new fields.
+         std::ranges::all_of(before.plan.columns, [&](const view_column& one) {
+           return std::ranges::count(after.plan.columns, one.name, &view_column::name) > 0;
+         });
+}
+
+result<void> check_replacement(const std::string& view, const definition& before, const definition& after) {
+  const std::string remedy = fmt::format(
+      "give the new view another name, or first run DROP MATERIALIZED VIEW {} DELETE TOPIC", sql::quote_name(view));
+  if (before.plan.key == key_kind::none && !can_resume(before, after)) {
+    return fail(errc::invalid_request,
+                fmt::format("the view '{}' can't be replaced, because its records have no key by which to correct "
+                            "them; {}",
+                            view, remedy));
+  }
+  if (describe_key(before.plan) == describe_key(after.plan)) return {};
+  return fail(errc::invalid_request, fmt::format("the key of the view '{}' is {}, but the new query's is {}; {}", view,
+                                                 describe_key(before.plan), describe_key(after.plan), remedy));
+}
+
+}  // namespace moldau::views

@@ -1,0 +1,152 @@
+#include "sql/views/runner/input_reader.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <condition_variable>
+#include <mutex>
+#include <utility>
+
+#include "sql/query/read_context.hpp"
+
+namespace moldau::views {
+namespace {
+
+/// A gap in the offsets may also be a transaction's marker, so a quick restart is never suspected.
+constexpr std::int64_t suspect_pause_min_ms = 60'000;
+
+std::unexpected<error> lost_input(const std::string& cause) {
+  return fail(errc::invalid_request,
+              cause + ". CREATE OR REPLACE MATERIALIZED VIEW builds the view again from the records that exist now");
+}
+
+}  // namespace
+
+void input_reader::add_topic(const input_topic& topic, bool needs_tombstones) {
+  topics_.try_emplace(topic.name, topic_state{topic.id, needs_tombstones});
+}
+
+result<void> input_reader::check_pause() {
+  const std::int64_t now_ms = wall_ms_();
+  // A suspended machine and a frozen process pause the view too, without a new start.
+  if (now_ms - std::exchange(last_poll_ms_, now_ms) < suspect_pause_min_ms) return {};
+  const std::int64_t pause_ms = now_ms - progress_.caught_up_ms;
+  for (auto& [name, state] : topics_) {
+    if (!state.needs_tombstones || pause_ms < suspect_pause_min_ms) continue;
+    MOLDAU_TRY(check_topics());
+    MOLDAU_TRY_ASSIGN(const auto configs, read_topic_configs(admin_, name));
+    if (const auto retention_ms = tombstone_retention_ms(configs); retention_ms && pause_ms > *retention_ms)
+      state.purged_before_ms = now_ms - std::max(*retention_ms, suspect_pause_min_ms);
+    last_records_.clear();
+  }
+  return {};
+}
+
+result<void> input_reader::start(client::consumer_options options) {
+  if (topics_.empty()) return {};
+  MOLDAU_TRY(check_pause());
+  options.group_id.reset();
+  options.instance_id.reset();
+  options.auto_commit = false;
+  options.allow_auto_create_topics = false;
+  options.isolation = client::isolation::read_committed;
+  options.offset_reset = client::offset_reset::none;
+  MOLDAU_TRY_ASSIGN(consumer_, client::consumer::make(std::move(options)));
+  MOLDAU_TRY(find_ends());
+  return {};
+}
+
+result<std::vector<topic_partition>> input_reader::check_topics() {
+  std::vector<topic_partition> out;
+  for (const auto& [name, state] : topics_) {
+    MOLDAU_TRY_ASSIGN(const auto described, describe_topic(admin_, name));
+    if (!described || described->id != state.id)
+      return lost_input(fmt::format("the input '{}' was deleted{}", name, described ? " and created again" : ""));
+    std::ranges::move(list_partitions(*described), std::back_inserter(out));
+  }
+  return out;
+}
+
+result<positions> input_reader::find_ends() {
+  MOLDAU_TRY_ASSIGN(const auto partitions, check_topics());
+  if (partitions.size() > assigned_) {
+    positions starts;
+    for (const topic_partition& partition : partitions)
+      starts[partition] = progress_.read.try_emplace(partition, offset(0)).first->second;
+    MOLDAU_TRY(consumer_->assign(std::move(starts)).stopped_by(stop_).get());
+    assigned_ = partitions.size();
+    last_records_.clear();
+  }
+  return list_offsets(admin_, partitions, client::offset_spec::latest(), client::isolation::read_committed);
+}
+
+result<std::vector<client::record_batch>> input_reader::poll(std::chrono::milliseconds timeout) {
+  if (!consumer_) {
+    std::mutex unshared;
+    std::unique_lock lock(unshared);
+    std::condition_variable_any().wait_for(lock, stop_, timeout, [] { return false; });
+    return std::vector<client::record_batch>();
+  }
+  auto polled = consumer_->poll(timeout).stopped_by(stop_).get();
+  if (!polled) {
+    MOLDAU_TRY(explain_lost_position(polled.error()));
+    return std::unexpected(polled.error());
+  }
+  MOLDAU_TRY(check_pause());
+  for (const client::record_batch& batch : polled->batches) {
+    const auto purged_before_ms = topics_.at(batch.topic()).purged_before_ms;
+    if (!purged_before_ms) continue;
+    const topic_partition partition{batch.topic(), batch.partition()};
+    for (const record_view& record : batch) {
+      MOLDAU_TRY(check_gap(partition, record.offset, *purged_before_ms));
+      last_records_[partition] = {record.offset + 1, record.timestamp_ms};
+    }
+  }
+  return std::move(polled->batches);
+}
+
+result<void> input_reader::check_gap(const topic_partition& partition, offset next, std::int64_t purged_before_ms) {
+  const last_record& last =
+      last_records_.try_emplace(partition, last_record{progress_.read.at(partition)}).first->second;
+  if (next <= last.next || last.timestamp_ms >= purged_before_ms) return {};
+  return lost_input(
+      fmt::format("the view has paused for longer than delete.retention.ms, so compaction may have removed an unread "
+                  "tombstone at offset {} of {}",
+                  last.next.value(), sql::describe_partition(partition)));
+}
+
+result<void> input_reader::explain_lost_position(const error& why) {
+  if (why.code == errc::cancelled) return {};
+  MOLDAU_TRY_ASSIGN(const auto partitions, check_topics());
+  if (why.code != errc::offset_out_of_range && why.code != errc::log_truncated) return {};
+  MOLDAU_TRY_ASSIGN(const positions begins, list_offsets(admin_, partitions, client::offset_spec::earliest(),
+                                                         client::isolation::read_committed));
+  for (const auto& [partition, begin] : begins) {
+    const auto read = progress_.read.find(partition);
+    if (read == progress_.read.end() || read->second >= begin) continue;
+    return lost_input(fmt::format("retention removed offsets {} to {} of {} before the view had read them",
+                                  read->second.value(), begin.value() - 1, sql::describe_partition(partition)));
+  }
+  return lost_input("an input has lost records that the view had read: " + why.message);
+}
+
+result<bool> input_reader::has_reached(const positions& ends) {
+  bool is_reached = true;
+  for (const auto& [partition, end] : ends) {
+    const auto topic = topics_.find(partition.topic);
+    if (topic == topics_.end()) continue;
+    offset& read = progress_.read.at(partition);
+    if (read >= end) continue;
+    MOLDAU_TRY_ASSIGN(const offset position, consumer_->position(partition).stopped_by(stop_).get());
+    if (const auto purged_before_ms = topic->second.purged_before_ms)
+      MOLDAU_TRY(check_gap(partition, position, *purged_before_ms));
+    read = std::max(read, position);
+    is_reached &= read >= end;
+  }
+  for (auto& [name, state] : topics_) {
+    if (progress_.caught_up_ms > state.purged_before_ms) state.purged_before_ms.reset();
+  }
+  return is_reached;
+}
+
+}  // namespace moldau::views

@@ -1,0 +1,67 @@
+#pragma once
+
+#include <chrono>
+#include <functional>
+#include <map>
+#include <optional>
+#include <stop_token>
+#include <string>
+#include <vector>
+
+#include "moldau/client/consumer.hpp"
+#include "sql/views/runner/definition.hpp"
+
+namespace moldau::views {
+
+/// Reads the committed records of all partitions of some inputs. It fails rather than leave a record out.
+class input_reader {
+ public:
+  /// The caller moves `progress.read` past each record that it has processed. The references must outlive the reader.
+  input_reader(client::admin& admin, progress& progress, std::function<std::int64_t()> wall_ms, std::stop_token stop)
+      : admin_(admin), progress_(progress), wall_ms_(std::move(wall_ms)), stop_(std::move(stop)) {}
+
+  /// `needs_tombstones`: an input of this topic is `latest` or `lookup`.
+  void add_topic(const input_topic& topic, bool needs_tombstones);
+  [[nodiscard]] result<void> start(client::consumer_options options);
+
+  /// It only waits for the timeout if there are no topics.
+  [[nodiscard]] result<std::vector<client::record_batch>> poll(std::chrono::milliseconds timeout);
+
+  // The remaining calls need all polled records to be processed.
+
+  /// Also starts to read added partitions.
+  [[nodiscard]] result<positions> find_ends();
+  /// Moves the positions past markers and aborted records. `ends` may have other readers' partitions too.
+  [[nodiscard]] result<bool> has_reached(const positions& ends);
+
+ private:
+  struct topic_state {
+    topic_id id;
+    bool needs_tombstones = false;
+    /// Set after a pause so long that compaction may have removed tombstones from before this time.
+    std::optional<std::int64_t> purged_before_ms = {};
+  };
+  struct last_record {
+    offset next;
+    std::int64_t timestamp_ms = -1;
+  };
+
+  [[nodiscard]] result<std::vector<topic_partition>> check_topics();
+  /// Sets `purged_before_ms` if the view hasn't caught up for longer than a topic keeps its tombstones.
+  [[nodiscard]] result<void> check_pause();
+  [[nodiscard]] result<void> check_gap(const topic_partition& partition, offset next, std::int64_t purged_before_ms);
+  [[nodiscard]] result<void> explain_lost_position(const error& why);
+
+  client::admin& admin_;
+  progress& progress_;
+  std::function<std::int64_t()> wall_ms_;
+  std::stop_token stop_;
+  std::int64_t last_poll_ms_ = 0;
+  std::map<std::string, topic_state, std::less<>> topics_;
+  std::optional<client::consumer> consumer_;
+  std::size_t assigned_ = 0;
+  /// Only for topics with `purged_before_ms`.
+  std::map<topic_partition, last_record> last_records_;
+};
+
+}  // namespace moldau::views

@@ -1,0 +1,182 @@
+#include "sql/views/runner/replacement.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "sql/query/partition_reader.hpp"
+#include "sql/query/view_status.hpp"
+#include "sql/views/runner/input_windows.hpp"
+#include "sql/views/runner/query_spelling.hpp"
+
+namespace moldau::views {
+namespace {
+
+/// The age beyond which no record of the topic matters to the view; 0 if there is no such age.
+std::int64_t find_topic_window_ms(const definition& of, const std::string& topic) {
+  std::int64_t out = 0;
+  for (const input_topic& input : of.inputs) {
+    if (input.name != topic) continue;
+    if (input.window_ms == 0) return 0;
+    out = std::max(out, input.window_ms);
+  }
+  return out;
+}
+
+/// A transaction's marker leaves the same gap as compaction.
+result<bool> has_gap(sql::read_context& context, const sql::offset_range& range) {
+  sql::partition_reader reader(context, range);
+  for (offset next = range.begin; next < range.end; next = next + 1) {
+    MOLDAU_TRY_ASSIGN(const record_view* const record, reader.next());
+    if (record == nullptr || record->offset != next) return true;
+  }
+  return false;
+}
+
+/// The offset from which the partition's records may still matter to the view. Timestamps needn't rise with offsets,
+/// so the remaining records say nothing about removed ones. Only the view's own progress does.
+offset find_needed_begin(const stored_view& view, const topic_partition& partition, std::int64_t now_ms) {
+  const offset begin = position_in(view.definition.begins, partition);
+  if (find_topic_window_ms(view.definition, partition.topic) == 0) return begin;
+  const progress& last = view.progress;
+  const std::int64_t period_ms = find_expiry_period_ms(view.definition);
+  const std::int64_t age_ms = now_ms - last.expiring_ms;
+  // An idle view doesn't commit. Its last commit was at most one period after `expiring_ms`.
+  const positions& expired = age_ms > 2 * period_ms ? last.read : age_ms > period_ms ? last.expiring : last.expired;
+  return std::max({begin, position_in(last.expired, partition), position_in(expired, partition)});
+}
+
+/// Whether a table of `lookup` may have had other rows for some of the view's records than it has now.
+result<bool> has_lookup_changed(client::admin& admin, const definition& of, const input_topic& table) {
+  MOLDAU_TRY_ASSIGN(const auto topic, describe_topic(admin, table.name));
+  // A topic that is also another input isn't read ahead.
+  if (!topic || std::ranges::count(of.inputs, table.name, &input_topic::name) > 1) return true;
+  MOLDAU_TRY_ASSIGN(const positions ends, list_offsets(admin, list_partitions(*topic), client::offset_spec::latest(),
+                                                       client::isolation::read_committed));
+  return count_lag(of.ends, ends) > 0;
+}
+
+result<std::string> find_input_loss(sql::read_context& context, client::admin& admin, const stored_view& before,
+                                    const definition& after, std::size_t index) {
+  const input_topic& input = before.definition.inputs[index];
+  MOLDAU_TRY_ASSIGN(const auto topic, describe_topic(admin, input.name));
+  if (!topic || topic->id != input.id)
+    return fmt::format("'{}' was deleted{}", input.name, topic ? " and created again" : "");
+  MOLDAU_TRY_ASSIGN(
+      const positions begins,
+      list_offsets(admin, list_partitions(*topic), client::offset_spec::earliest(), client::isolation::read_committed));
+  MOLDAU_TRY_ASSIGN(const auto configs, read_topic_configs(admin, input.name));
+  // Compaction keeps all that `latest` and `lookup` need.
+  const bool may_have_gaps =
+      before.definition.plan.inputs[index].mode == input_mode::records && tombstone_retention_ms(configs);
+  for (const auto& [partition, begin] : begins) {
+    const sql::offset_range counted{partition, find_needed_begin(before, partition, after.created_ms),
+                                    position_in(before.progress.read, partition)};
+    if (counted.size() == 0) continue;
+    if (begin > counted.begin) return fmt::format("retention has removed records of '{}' that it has read", input.name);
+    if (!may_have_gaps) continue;
+    MOLDAU_TRY_ASSIGN(const bool is_incomplete, has_gap(context, counted));
+    if (is_incomplete) return fmt::format("compaction may have removed records of '{}' that it has read", input.name);
+  }
+  return "";
+}
+
+result<void> check_cycle(sql::read_context& context, client::admin& admin, const std::string& view,
+                         const definition& planned) {
+  std::vector<std::string> names;
+  for (const input_topic& input : planned.inputs) {
+    if (input.is_view) names.push_back(input.name);
+  }
+  for (std::size_t i = 0; i < names.size(); ++i) {
+    // The user may lack the right to read its state topic. The worker checks again.
+    const sql::view_status status = sql::read_view_status(context, admin, names[i]).value_or(sql::view_status());
+    for (const std::string& input : status.input_views) {
+      if (input == view) {
+        return fail(errc::invalid_request,
+                    fmt::format("the view '{0}' can't depend on '{1}', because '{1}' reads '{0}'", view, names[i]));
+      }
+      if (std::ranges::count(names, input) == 0) names.push_back(input);
+    }
+  }
+  return {};
+}
+
+}  // namespace
+
+result<start_kind> choose_start(client::admin& admin, const std::optional<stored_view>& stored,
+                                const view_request& request) {
+  if (!stored || request.revision > stored->definition.revision ||
+      request.discarded_ms == stored->definition.created_ms) {
+    return start_kind::build;
+  }
+  MOLDAU_TRY_ASSIGN(const bool is_same, is_same_query(admin, stored->definition, request.query));
+  if (is_same) return start_kind::keep;
+  if (!stored->previous) return start_kind::build;
+  MOLDAU_TRY_ASSIGN(const bool is_previous, is_same_query(admin, stored->previous->definition, request.query));
+  return is_previous ? start_kind::go_back : start_kind::build;
+}
+
+result<void> keep_stored_spelling(client::admin& admin, const std::optional<stored_view>& stored, view_query& query) {
+  if (!stored) return {};
+  view_query compared = query;
+  compared.samples_all = stored->definition.query.samples_all;
+  MOLDAU_TRY_ASSIGN(const bool is_same, is_same_query(admin, stored->definition, compared));
+  if (is_same) query.text = stored->definition.query.text;
+  return {};
+}
+
+result<std::string> find_loss(sql::read_context& context, client::admin& admin, const stored_view& before,
+                              const definition& after, bool has_records) {
+  const plan& old_plan = before.definition.plan;
+  // A view without a key keeps its rows, and a first load has published none.
+  if (old_plan.key == key_kind::none ? old_plan.is_stateless || !has_records : !before.progress.is_loaded) return "";
+  for (std::size_t i = 0; i < old_plan.inputs.size(); ++i) {
+    if (old_plan.inputs[i].mode == input_mode::lookup) {
+      MOLDAU_TRY_ASSIGN(const bool has_changed,
+                        has_lookup_changed(admin, before.definition, before.definition.inputs[i]));
+      if (has_changed) return "it would join its old records with today's rows of lookup()";
+    }
+    MOLDAU_TRY_ASSIGN(std::string loss, find_input_loss(context, admin, before, after, i));
+    if (!loss.empty()) return loss;
+  }
+  return "";
+}
+
+bool accepts_loss(const stored_view& stored, const view_request& request) {
+  return request.discarded_ms == stored.definition.created_ms ||
+         request.discarded_ms == stored.published().definition.created_ms;
+}
+
+std::string explain_discarding(const stored_view& of) {
+  return fmt::format(
+      "To build it from the records that exist now, run CREATE OR REPLACE MATERIALIZED VIEW ... WITH ('{0}' = 'true') "
+      "AS ..., or set {0}={1} in its connector's configuration",
+      discard_property, of.definition.created_ms);
+}
+
+result<bool> check_build(sql::read_context& context, client::admin& admin, const std::optional<stored_view>& stored,
+                         const view_request& request, const definition& planned) {
+  MOLDAU_TRY_ASSIGN(const bool has_records, check_result_topic(admin, request.name, stored));
+  MOLDAU_TRY(check_cycle(context, admin, request.name, planned));
+  if (!stored) return has_records;
+  const stored_view& before = stored->published();
+  if (has_records) MOLDAU_TRY(check_replacement(request.name, before.definition, planned));
+  if (accepts_loss(*stored, request)) return has_records;
+  MOLDAU_TRY_ASSIGN(const std::string loss, find_loss(context, admin, before, planned, has_records));
+  if (loss.empty()) return has_records;
+  return fail(
+      errc::invalid_request,
+      fmt::format("a rebuild of the view '{}' would lose its history, because {}\n  It keeps its state with its "
+                  "earlier query, and a new view can have another name. {}",
+                  request.name, loss, explain_discarding(*stored)));
+}
+
+result<void> check_dead_letter_topic(client::admin& admin, const std::string& topic) {
+  if (topic.empty()) return {};
+  // Most logins may not see another view's state topic.
+  const auto state = describe_topic(admin, sql::view_state_topic(topic));
+  if (!state || !*state) return {};
+  return fail(errc::invalid_request, fmt::format("'{}' is a view's topic, so it can't take dead letters", topic));
+}
+
+}  // namespace moldau::views

@@ -1,0 +1,56 @@
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+
+#include "sql/views/runner/stored_view.hpp"
+
+/// Decides whether a view is built again, and refuses a rebuild that would do harm. `CREATE`, `apply` and the worker
+/// all use these functions.
+namespace moldau::views {
+
+inline constexpr const char* revision_property = "view.revision";
+inline constexpr const char* discard_property = "view.discard.history";
+
+/// The part of a connector's configuration that can cause a rebuild.
+struct view_request {
+  std::string name;
+  view_query query;
+  std::int64_t revision = 0;
+  /// The `created_ms` of the definition whose history the user gives up. So that consent holds for one rebuild of one
+  /// view, however long it stays in a file.
+  std::int64_t discarded_ms = 0;
+};
+
+enum class start_kind : std::uint8_t {
+  keep,
+  /// Abandons an unfinished rebuild, and goes on with `stored_view::previous`.
+  go_back,
+  build,
+};
+
+[[nodiscard]] result<start_kind> choose_start(client::admin& admin, const std::optional<stored_view>& stored,
+                                              const view_request& request);
+
+/// If the query is the stored one in another spelling, it gets the stored spelling.
+[[nodiscard]] result<void> keep_stored_spelling(client::admin& admin, const std::optional<stored_view>& stored,
+                                                view_query& query);
+
+/// The reason why `after` can't compute again what `before` has counted; empty if it can.
+[[nodiscard]] result<std::string> find_loss(sql::read_context& context, client::admin& admin, const stored_view& before,
+                                            const definition& after, bool has_records);
+[[nodiscard]] bool accepts_loss(const stored_view& stored, const view_request& request);
+/// Begins with "To", and tells how to accept a loss.
+[[nodiscard]] std::string explain_discarding(const stored_view& of);
+
+/// Refuses another's topic, another key, a cycle of views, and a loss that the request doesn't accept. Returns whether
+/// the view's topic has records. Errors: `invalid_request`, with the remedy.
+[[nodiscard]] result<bool> check_build(sql::read_context& context, client::admin& admin,
+                                       const std::optional<stored_view>& stored, const view_request& request,
+                                       const definition& planned);
+
+/// Refuses a dead letter topic that is a view's. `topic` may be empty.
+[[nodiscard]] result<void> check_dead_letter_topic(client::admin& admin, const std::string& topic);
+
+}  // namespace moldau::views
