@@ -40,9 +40,9 @@ SYSTEM_EVENTS = {"system calls": "raw_syscalls:sys_enter",
                  **{f"  {name}": f"syscalls:sys_enter_{name}" for name in SYSTEM_CALLS},
                  "context switches": "sched:sched_switch"}
 # Patterns of mangled names. A call's coroutine is destroyed once, and unlike its start that is never inlined.
-PROBED_FUNCTIONS = {"posts": r"_ZN6moldau7rt_asio10core_world4postE[^.]*",
+PROBED_FUNCTIONS = {"posts": r"_ZN6moldau10real_world10core_world4postE[^.]*",
                     "  calls on another core": r"_ZN6moldau2rt14core_call_base8run_awayE.*\.destroy",
-                    "worker jobs": r"_ZN6moldau7rt_asio11worker_pool3runE[^.]*"}
+                    "worker jobs": r"_ZN6moldau10real_world11worker_pool3runE[^.]*"}
 
 
 def output_of(*command: object) -> str:

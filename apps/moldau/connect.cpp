@@ -16,12 +16,12 @@
 
 #include "admin/cli/io/io.hpp"
 #include "admin/cli/io/io_systemd.hpp"
-#include "core/config/providers.hpp"
 #include "connect/worker.hpp"
 #include "connect_setup.hpp"
-#include "log_output.hpp"
-#include "core/rt/spawn.hpp"
+#include "core/config/providers.hpp"
 #include "core/real_world/host.hpp"
+#include "core/rt/spawn.hpp"
+#include "log_output.hpp"
 #include "temporary_folders.hpp"
 #include "watchdog.hpp"
 
@@ -44,7 +44,7 @@ std::string connect_host_name() {
 /// The worker's life on core 0.
 class connect_run {
  public:
-  connect_run(rt_asio::host& host, connect::worker::options options, base::log_sink& log)
+  connect_run(real_world::host& host, connect::worker::options options, base::log_sink& log)
       : host_(host), worker_(std::move(options)), log_(log) {}
 
   rt::task<void> main() {
@@ -85,7 +85,7 @@ class connect_run {
     std::_Exit(exit_code_);
   }
 
-  rt_asio::host& host_;
+  real_world::host& host_;
   connect::worker worker_;
   base::log_sink& log_;
   std::optional<systemd_watchdog> watchdog_;
@@ -123,7 +123,7 @@ int connect(const cli::connect_arguments& told) {
     const auto warning = check_temporary_folder(property, config->text(property));
     if (warning) base::logger(*log, "connect").warn("{}", *warning);
   }
-  rt_asio::host host({.cores = 1, .workers = connect_threads_max, .log = log.get()});
+  real_world::host host({.cores = 1, .workers = connect_threads_max, .log = log.get()});
   connect_run run(host,
                   {.home = host.core(0),
                    .config = *std::move(config),

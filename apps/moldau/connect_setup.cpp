@@ -11,8 +11,8 @@
 #include "admin/cli/io/io.hpp"
 #include "admin/cli/io/io_sources.hpp"
 #include "admin/cli/jaas_login.hpp"
-#include "core/config/users_file.hpp"
 #include "connect/worker.hpp"
+#include "core/config/users_file.hpp"
 
 namespace moldau::app {
 namespace {

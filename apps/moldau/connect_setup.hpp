@@ -5,9 +5,9 @@
 #include <vector>
 
 #include "admin/cli/run.hpp"
-#include "core/config/providers.hpp"
 #include "connect/plugins.hpp"
 #include "connect/worker_config.hpp"
+#include "core/config/providers.hpp"
 
 namespace moldau::app {
 

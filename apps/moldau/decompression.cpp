@@ -35,7 +35,7 @@ void apply_memory_limits() {
   std::uint64_t data = 0;
   std::ifstream("/proc/self/statm") >> mapped >> resident >> shared >> unused >> unused >> data;
   const auto page_bytes = static_cast<std::uint64_t>(sysconf(_SC_PAGESIZE));
-  const auto group_limit = static_cast<std::uint64_t>(rt_asio::memory_limit().value_or(INT64_MAX));
+  const auto group_limit = static_cast<std::uint64_t>(real_world::memory_limit().value_or(INT64_MAX));
   std::uint64_t bytes = batch_share_of(group_limit, (resident - std::min(resident, shared)) * page_bytes);
   if (rlimit limit{}; getrlimit(RLIMIT_DATA, &limit) == 0)
     bytes = std::min(bytes, batch_share_of(limit.rlim_cur, data * page_bytes));

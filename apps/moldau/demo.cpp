@@ -7,8 +7,8 @@
 #include <cstring>
 #include <string>
 
-#include "apps/common/system.hpp"
 #include "admin/cli/io/io.hpp"
+#include "apps/common/system.hpp"
 
 namespace moldau::app {
 

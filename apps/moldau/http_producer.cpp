@@ -7,11 +7,11 @@
 #include <utility>
 #include <vector>
 
+#include "client/await_on.hpp"
+#include "core/security/tls/settings.hpp"
 #include "server/broker/access/throttle.hpp"
 #include "server/broker/authentication/listener_loader.hpp"
 #include "server/broker/control_plane.hpp"
-#include "client/await_on.hpp"
-#include "core/security/tls/settings.hpp"
 
 namespace moldau::app {
 namespace {
@@ -19,23 +19,23 @@ namespace {
 constexpr std::chrono::seconds credentials_check_interval{10};
 constexpr std::int64_t stop_timeout_ms = 4'000;
 
-rest::refusal delivery_failure(const error& why) {
+http_produce::refusal delivery_failure(const error& why) {
   const std::string message = why.message.empty() ? std::string(name(why.code)) : why.message;
   switch (why.code) {
     case errc::message_too_large:
     case errc::record_list_too_large:
-      return {rest::error_code::too_large, message};
+      return {http_produce::error_code::too_large, message};
     case errc::invalid_record:
     case errc::invalid_timestamp:
     case errc::invalid_argument:
-      return {rest::error_code::invalid_payload, message};
+      return {http_produce::error_code::invalid_payload, message};
     case errc::cancelled:
     case errc::closed:
     case errc::out_of_memory:
     case errc::timed_out:
-      return {rest::error_code::retriable, message};
+      return {http_produce::error_code::retriable, message};
     default:
-      return {why.retriable() ? rest::error_code::retriable : rest::error_code::failed, message};
+      return {why.retriable() ? http_produce::error_code::retriable : http_produce::error_code::failed, message};
   }
 }
 
@@ -49,12 +49,12 @@ std::size_t reserved_bytes_max(std::size_t request_bytes_max) {
 }
 
 /// At least the size of the records in their batches.
-std::size_t encoded_bytes_max(std::span<const rest::record> records) {
+std::size_t encoded_bytes_max(std::span<const http_produce::record> records) {
   constexpr std::size_t record_overhead = 32;
   constexpr std::size_t header_overhead = 10;
   const auto size_of = [](const std::optional<std::string>& text) { return text ? text->size() : 0; };
   std::size_t out = 0;
-  for (const rest::record& one : records) {
+  for (const http_produce::record& one : records) {
     if (one.failure) continue;
     out += record_overhead + size_of(one.key.data) + size_of(one.value.data);
     for (const auto& [name, value] : one.headers) out += header_overhead + name.size() + size_of(value);
@@ -62,7 +62,7 @@ std::size_t encoded_bytes_max(std::span<const rest::record> records) {
   return out;
 }
 
-async<client::delivery> send_record(client::producer& with, const std::string& topic, const rest::record& one) {
+async<client::delivery> send_record(client::producer& with, const std::string& topic, const http_produce::record& one) {
   std::vector<header_view> headers;
   headers.reserve(one.headers.size());
   for (const auto& [name, value] : one.headers) headers.push_back({name, optional_bytes(value)});
@@ -129,20 +129,20 @@ rt::task<void> http_producer::retire(client::producer old) {
   static_cast<void>(co_await client::await_on(node_.main_world(), old.close(stop_timeout_ms)));
 }
 
-rt::task<void> http_producer::write(const std::string& topic, std::span<rest::record> records) {
+rt::task<void> http_producer::write(const std::string& topic, std::span<http_produce::record> records) {
   const auto ready = co_await update_producer();
   // A request is taken whole or not at all, because its sender repeats all of it.
   const std::size_t bytes = encoded_bytes_max(records);
   if (reserved_bytes_ > 0 && reserved_bytes_ + bytes > reserved_bytes_max(request_bytes_max_)) {
-    for (rest::record& one : records) {
+    for (http_produce::record& one : records) {
       if (!one.failure)
-        one.failure = {rest::error_code::busy, "The node is busy with other requests. Nothing was written."};
+        one.failure = {http_produce::error_code::busy, "The node is busy with other requests. Nothing was written."};
     }
     co_return;
   }
   reserved_bytes_ += bytes;
-  std::vector<std::pair<rest::record*, async<client::delivery>>> pending;
-  for (rest::record& one : records) {
+  std::vector<std::pair<http_produce::record*, async<client::delivery>>> pending;
+  for (http_produce::record& one : records) {
     if (one.failure) continue;
     pending.emplace_back(&one, ready ? send_record(*producer_, topic, one) : std::unexpected(ready.error()));
   }

@@ -7,10 +7,10 @@
 #include <string>
 
 #include "core/config/broker_config.hpp"
-#include "moldau/client/producer.hpp"
-#include "server/http_produce/writer.hpp"
 #include "core/rt/spawn.hpp"
 #include "core/rt/world.hpp"
+#include "moldau/client/producer.hpp"
+#include "server/http_produce/writer.hpp"
 
 namespace moldau::broker {
 class control_plane;
@@ -20,11 +20,11 @@ namespace moldau::app {
 
 /// Writes the HTTP listener's records through one idempotent producer, which logs in to the inter-broker listener as
 /// this node.
-class http_producer final : public rest::writer {
+class http_producer final : public http_produce::writer {
  public:
   http_producer(broker::control_plane& of, std::size_t request_bytes_max, std::int64_t timeout_ms);
 
-  [[nodiscard]] rt::task<void> write(const std::string& topic, std::span<rest::record> records) override;
+  [[nodiscard]] rt::task<void> write(const std::string& topic, std::span<http_produce::record> records) override;
   rt::task<void> stop() override;
 
  private:

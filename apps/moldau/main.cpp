@@ -2,16 +2,16 @@
 #include <random>
 #include <span>
 
-#include "archive_environment.hpp"
 #include "admin/cli/run.hpp"
-#include "connect.hpp"
 #include "admin/console/query_process.hpp"
+#include "admin/kafka_tools/run.hpp"
+#include "archive_environment.hpp"
+#include "connect.hpp"
+#include "core/real_world/posix_file_system.hpp"
 #include "decompression.hpp"
 #include "demo.hpp"
 #include "image_start.hpp"
-#include "admin/kafka_tools/run.hpp"
 #include "process.hpp"
-#include "core/real_world/posix_file_system.hpp"
 #include "version.hpp"
 
 int main(int argc, char** argv) {
@@ -19,7 +19,7 @@ int main(int argc, char** argv) {
   moldau::app::prepare_process();
   moldau::app::limit_decompression();
   if (argc == 2 && argv[1] == moldau::console::query_process_argument) return moldau::console::answer_query();
-  moldau::rt_asio::posix_file_system files;
+  moldau::real_world::posix_file_system files;
   const auto random = [] {
     std::random_device device;
     return std::uniform_int_distribution<std::uint64_t>()(device);

@@ -8,8 +8,8 @@
 #include <string>
 #include <string_view>
 
-#include "core/base/assert.hpp"
 #include "admin/cli/io/io_systemd.hpp"
+#include "core/base/assert.hpp"
 
 namespace moldau::app {
 namespace {

@@ -20,30 +20,30 @@
 #include <utility>
 #include <vector>
 
-#include "server/broker/memory_limits.hpp"
-#include "server/broker/node.hpp"
-#include "server/broker/node_listeners.hpp"
 #include "admin/cli/context.hpp"
 #include "admin/cli/io/io.hpp"
 #include "admin/cli/io/io_sources.hpp"
 #include "admin/cli/io/io_systemd.hpp"
 #include "core/config/broker_config.hpp"
 #include "core/config/memory_plan.hpp"
-#include "log_output.hpp"
-#include "memory_monitor.hpp"
-#include "core/rt/spawn.hpp"
 #include "core/real_world/cgroup.hpp"
 #include "core/real_world/descriptor_wait.hpp"
 #include "core/real_world/host.hpp"
+#include "core/rt/spawn.hpp"
 #include "core/security/tls/buffer_budget.hpp"
+#include "core/wire/decompression_limit.hpp"
+#include "core/wire/decompression_refresh.hpp"
+#include "log_output.hpp"
+#include "memory_monitor.hpp"
+#include "server/broker/memory_limits.hpp"
+#include "server/broker/node.hpp"
+#include "server/broker/node_listeners.hpp"
 #include "start_nodes.hpp"
 #include "start_registry.hpp"
 #include "start_rest.hpp"
 #include "start_tiering.hpp"
 #include "temporary_folders.hpp"
 #include "watchdog.hpp"
-#include "core/wire/decompression_limit.hpp"
-#include "core/wire/decompression_refresh.hpp"
 
 namespace moldau::app {
 namespace {
@@ -138,7 +138,7 @@ std::string_view describe(budget_source source) {
 /// Checks the budget, and sets `moldau.memory.bytes` if it follows from a control group. Prints why it fails.
 std::optional<budget_source> apply_memory_budget(cli::start_arguments options, std::string_view text, unsigned cores,
                                                  config::broker_config& config, std::vector<std::string>& warnings) {
-  const auto limit = rt_asio::memory_limit();
+  const auto limit = real_world::memory_limit();
   const auto budget = config::choose_memory_budget(config, cores, limit);
   if (!budget) {
     cli::io::tell_error(fmt::format("moldau: the broker was not started: {}\n", budget.error().message));
@@ -164,7 +164,7 @@ std::optional<budget_source> apply_memory_budget(cli::start_arguments options, s
 /// The node's life on core 0.
 class run {
  public:
-  run(rt_asio::host& host, std::shared_ptr<const config::broker_config> config, budget_source budget,
+  run(real_world::host& host, std::shared_ptr<const config::broker_config> config, budget_source budget,
       base::log_sink& log)
       : host_(host), config_(std::move(config)), budget_source_(budget), log_(log) {}
 
@@ -222,7 +222,7 @@ class run {
       co_return;
     }
     // Not earlier: a start that lacks descriptors fails and says so, since nothing would free any.
-    rt_asio::begin_descriptor_waits(host_.core(0).log());
+    real_world::begin_descriptor_waits(host_.core(0).log());
     auto opened = registry_.start(*node_, *config_);
     if (opened) opened = rest_.start(*node_, registry_);
     if (!opened) {
@@ -262,7 +262,7 @@ class run {
     }
     if (std::exchange(stopping_, true)) return;
     cli::io::notify_status("Stopping");
-    rt_asio::end_descriptor_waits(descriptor_wait_at_stop);
+    real_world::end_descriptor_waits(descriptor_wait_at_stop);
     node_->expect_stop();
     rt::spawn([](run& self, bool is_clean) -> rt::task<void> {
       co_await self.rest_.stop();
@@ -291,7 +291,7 @@ class run {
     });
   }
 
-  rt_asio::host& host_;
+  real_world::host& host_;
   std::shared_ptr<const config::broker_config> config_;
   budget_source budget_source_;
   base::log_sink& log_;
@@ -329,7 +329,7 @@ int start(const cli::start_arguments& options) {
   std::signal(SIGXFSZ, SIG_IGN);
   const auto log = make_stderr_log(config->string("moldau.log.format") == "json" ? log_format::json : log_format::text);
   log->set_level(to_level(config->string("moldau.log.level")));
-  rt_asio::host host(
+  real_world::host host(
       {.cores = static_cast<unsigned>(config->int32("moldau.cores")), .log = log.get(), .borrow_cores = true});
   const auto budget = apply_memory_budget(options, text, host.core_count(), *config, warnings);
   if (!budget) return cli::exit_usage;

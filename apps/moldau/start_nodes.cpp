@@ -21,9 +21,9 @@
 #include <utility>
 #include <vector>
 
-#include "apps/common/system.hpp"
 #include "admin/cli/context.hpp"
 #include "admin/cli/io/io.hpp"
+#include "apps/common/system.hpp"
 
 namespace moldau::app {
 namespace {

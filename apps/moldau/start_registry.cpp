@@ -8,15 +8,15 @@
 #include <utility>
 #include <vector>
 
+#include "core/config/listener_security.hpp"
+#include "core/config/text.hpp"
+#include "core/security/basic_login.hpp"
+#include "http_listener.hpp"
 #include "server/broker/node.hpp"
 #include "server/broker/schema_validator.hpp"
 #include "server/broker/wiring/connection_factory.hpp"
-#include "core/config/listener_security.hpp"
-#include "core/config/text.hpp"
-#include "http_listener.hpp"
-#include "server/registry/service.hpp"
 #include "server/http_produce/cluster_users.hpp"
-#include "core/security/basic_login.hpp"
+#include "server/registry/service.hpp"
 
 namespace moldau::app {
 namespace {
@@ -134,18 +134,20 @@ result<void> registry_port::start(broker::node& node, const config::broker_confi
                                      .audit = {node.audit_log(), &node.main_world(), "registry"}};
   options.default_compatibility = config.string("moldau.schema.registry.compatibility");
   if (state_->checks_acls) {
-    options.login = rest::cluster_login(node, listener.users);
-    options.rights_of = [&node](const http::request& request) { return rest::rights_on_subjects({node, request}); };
+    options.login = http_produce::cluster_login(node, listener.users);
+    options.rights_of = [&node](const http::request& request) {
+      return http_produce::rights_on_subjects({node, request});
+    };
   } else {
     options.login = security::basic_login(node.main_world(), listener.users);
   }
   // Without a login, only its address guards the registry, and HTTP producers come through another port.
   if (!options.login && !is_reachable_by_producers(config, listener.url.server.host)) {
     options.rights_of_producer = [&node](const http::request& request, std::string topic) {
-      return rest::rights_of_producer({node, request}, std::move(topic));
+      return http_produce::rights_of_producer({node, request}, std::move(topic));
     };
   }
-  options.login = rest::unless_blocked(node, std::move(options.login));
+  options.login = http_produce::unless_blocked(node, std::move(options.login));
   auto made = std::make_unique<registry::service>(node.main_world(), std::move(options));
   if (const auto opened = made->listen(listener.url.server); !opened) {
     return bad_registry_setting(fmt::format("{}. Change moldau.schema.registry.listener, or stop what listens on {}.",

@@ -4,9 +4,9 @@
 #include <string>
 
 #include "core/config/broker_config.hpp"
-#include "moldau/core/result.hpp"
 #include "core/rt/task.hpp"
 #include "core/rt/world.hpp"
+#include "moldau/core/result.hpp"
 
 namespace moldau::broker {
 class node;

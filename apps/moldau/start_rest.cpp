@@ -5,12 +5,12 @@
 #include <algorithm>
 #include <utility>
 
-#include "server/broker/authentication/node_security.hpp"
-#include "server/broker/node.hpp"
 #include "http_listener.hpp"
 #include "http_producer.hpp"
-#include "server/registry/service.hpp"
+#include "server/broker/authentication/node_security.hpp"
+#include "server/broker/node.hpp"
 #include "server/http_produce/service.hpp"
+#include "server/registry/service.hpp"
 
 namespace moldau::app {
 namespace {
@@ -43,8 +43,8 @@ bool admits_anonymous(const config::broker_config& file, const config::broker_co
 
 struct rest_port::state {
   http_listener listener;
-  rest::service::options options = {};
-  std::unique_ptr<rest::service> service = {};
+  http_produce::service::options options = {};
+  std::unique_ptr<http_produce::service> service = {};
 };
 
 rest_port::rest_port() = default;
@@ -76,7 +76,7 @@ result<void> rest_port::start(broker::node& node, registry_port& registry) {
   };
   state_->options.writer =
       std::make_unique<http_producer>(node, state_->options.request_bytes_max, state_->options.timeout_ms);
-  auto made = std::make_unique<rest::service>(node, std::move(state_->options));
+  auto made = std::make_unique<http_produce::service>(node, std::move(state_->options));
   const rt::endpoint& at = state_->listener.url.server;
   if (const auto opened = made->listen(at); !opened) {
     return bad_rest_setting(fmt::format("{}. Change moldau.rest.listener, or stop the program that listens on {}.",

@@ -4,8 +4,8 @@
 
 #include <filesystem>
 
-#include "store_threads.hpp"
 #include "server/tiering/service.hpp"
+#include "store_threads.hpp"
 
 namespace moldau::app {
 namespace {

@@ -3,9 +3,9 @@
 #include <functional>
 #include <memory>
 
-#include "server/broker/remote_storage.hpp"
 #include "core/config/broker_config.hpp"
 #include "core/rt/world.hpp"
+#include "server/broker/remote_storage.hpp"
 
 namespace moldau::app {
 

@@ -12,7 +12,7 @@ constexpr int watchdog_rounds_per_timeout = 10;
 
 }  // namespace
 
-systemd_watchdog::systemd_watchdog(rt_asio::host& host) : host_(host) {
+systemd_watchdog::systemd_watchdog(real_world::host& host) : host_(host) {
   const auto timeout = cli::io::watchdog_timeout();
   if (!timeout) return;
   interval_ = std::chrono::duration_cast<rt::duration>(*timeout / watchdog_rounds_per_timeout);

@@ -2,8 +2,8 @@
 
 #include <memory>
 
-#include "core/rt/world.hpp"
 #include "core/real_world/host.hpp"
+#include "core/rt/world.hpp"
 
 namespace moldau::app {
 
@@ -11,14 +11,14 @@ namespace moldau::app {
 /// Create it on core 0, and destroy it after the host has stopped.
 class systemd_watchdog {
  public:
-  explicit systemd_watchdog(rt_asio::host& host);
+  explicit systemd_watchdog(real_world::host& host);
 
  private:
   /// Passes through the cores from this one on, so a frozen core ends the notifications.
   void visit(unsigned core);
   void complete_round();
 
-  rt_asio::host& host_;
+  real_world::host& host_;
   rt::duration interval_{};
   std::unique_ptr<rt::timer> timer_;
 };

@@ -19,11 +19,6 @@
 
 #include "core/base/assert.hpp"
 #include "core/config/broker_config.hpp"
-#include "server/metadata/changes.hpp"
-#include "server/metadata/controller.hpp"
-#include "server/metadata/format.hpp"
-#include "server/metadata/loader.hpp"
-#include "server/metadata/snapshots.hpp"
 #include "core/wire/arena.hpp"
 #include "core/wire/protocol/broker_heartbeat_request.hpp"
 #include "core/wire/protocol/broker_heartbeat_response.hpp"
@@ -31,6 +26,11 @@
 #include "core/wire/protocol/broker_registration_response.hpp"
 #include "core/wire/protocol/create_topics_request.hpp"
 #include "core/wire/protocol/create_topics_response.hpp"
+#include "server/metadata/changes.hpp"
+#include "server/metadata/controller.hpp"
+#include "server/metadata/format.hpp"
+#include "server/metadata/loader.hpp"
+#include "server/metadata/snapshots.hpp"
 
 namespace {
 

@@ -6,11 +6,11 @@
 #include <vector>
 
 #include "bench/arguments.hpp"
-#include "moldau/core/bytes.hpp"
 #include "core/wire/protocol/fetch_response.hpp"
 #include "core/wire/protocol/produce_response.hpp"
 #include "core/wire/protocol/request_header.hpp"
 #include "core/wire/writer.hpp"
+#include "moldau/core/bytes.hpp"
 
 namespace moldau::bench {
 

@@ -120,7 +120,7 @@ class json_printer {
   }
 
   bool print_string(std::string_view text) {
-    data::append_json_string(to_, text);
+    values::append_json_string(to_, text);
     return connect::is_utf8(text);
   }
 
@@ -150,7 +150,7 @@ class json_printer {
     } else if (sql_type == timestamp || sql_type == date || sql_type == time || sql_type == datetime) {
       print_time(in.little_endian(8), sql_type != time, sql_type != date);
     } else {
-      to_ += "\"base64:type" + std::to_string(sql_type) + ':' + data::to_base64(as_bytes(in.rest())) + '"';
+      to_ += "\"base64:type" + std::to_string(sql_type) + ':' + values::to_base64(as_bytes(in.rest())) + '"';
     }
     return in.ok();
   }

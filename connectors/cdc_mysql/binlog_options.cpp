@@ -45,7 +45,7 @@ result<binlog_options> binlog_options::from(const capture_options& common, flavo
                      .has_decimal_unsigned_bigint = !is_set_to(with, "bigint.unsigned.handling.mode", "long"),
                      .has_integer_counters = is_set_to(with, "bigint.unsigned.handling.mode", "adaptive"),
                      .has_tiny_booleans = is_set_to(with, "tinyint1.handling.mode", "boolean"),
-                     .keeps_types = with.flag(data::opt_in::typed_values),
+                     .keeps_types = with.flag(values::opt_in::typed_values),
                      .replaces_zero_dates = is_set_to(with, "zero.date.handling.mode", "replace"),
                      .starts_at_oldest_file = is_set_to(with, "snapshot.mode", "never")};
   if (is_set_to(with, "snapshot.locking.mode", "extended")) out.locking = locking_mode::extended;

@@ -62,7 +62,7 @@ constexpr std::pair<std::string_view, std::string_view> geo_types[] = {
     {"Point", "Tuple(Float64, Float64)"}, {"Ring", "Array(Point)"},           {"LineString", "Array(Point)"},
     {"Polygon", "Array(Ring)"},           {"MultiLineString", "Array(Ring)"}, {"MultiPolygon", "Array(Polygon)"}};
 
-column_type parse_tuple(const std::vector<std::string_view>& elements, const data::time_zone& zone) {
+column_type parse_tuple(const std::vector<std::string_view>& elements, const values::time_zone& zone) {
   column_type out{.kind = type_kind::tuple, .name = "Tuple"};
   for (std::string_view element : elements) {
     if (element.starts_with('`')) {
@@ -85,11 +85,11 @@ column_type parse_enum(std::size_t size, const std::vector<std::string_view>& en
   return out;
 }
 
-column_type parse_date_time(bool is_64, std::vector<std::string_view> arguments, const data::time_zone& zone) {
+column_type parse_date_time(bool is_64, std::vector<std::string_view> arguments, const values::time_zone& zone) {
   column_type out{.kind = type_kind::date_time, .size = is_64 ? 8U : 4U, .zone = zone};
   if (is_64) out.scale = arguments.empty() ? 3 : number_in(arguments[0]);
   if (!arguments.empty() && arguments.back().starts_with('\'')) {
-    const auto own = data::time_zone::find(take_quoted(arguments.back()));
+    const auto own = values::time_zone::find(take_quoted(arguments.back()));
     if (!own) return {};
     out.zone = *own;
   }
@@ -97,7 +97,7 @@ column_type parse_date_time(bool is_64, std::vector<std::string_view> arguments,
 }
 
 column_type parse_unnamed(std::string_view head, const std::vector<std::string_view>& arguments,
-                          const data::time_zone& zone) {
+                          const values::time_zone& zone) {
   for (const plain_type& one : plain_types) {
     if (head == one.name) return {.kind = one.kind, .size = one.size};
   }
@@ -139,7 +139,7 @@ bool column_type::contains(type_kind wanted) const {
   return kind == wanted || std::ranges::any_of(children, [&](const column_type& one) { return one.contains(wanted); });
 }
 
-column_type parse_type(std::string_view text, const data::time_zone& server_zone) {
+column_type parse_type(std::string_view text, const values::time_zone& server_zone) {
   text = trim(text);
   const std::size_t open = text.find('(');
   std::vector<std::string_view> arguments;

@@ -44,7 +44,7 @@ struct column_type {
   /// Digits after the point of a decimal or a time.
   int scale = 0;
   /// The zone of times that are written without one.
-  data::time_zone zone = {};
+  values::time_zone zone = {};
   std::vector<column_type> children = {};
   /// The names of a named tuple's elements or of an enum's values.
   std::vector<std::string> labels = {};
@@ -55,6 +55,6 @@ struct column_type {
 };
 
 /// Parses a type from `system.columns`. Types that can't be written have the kind `unsupported`.
-[[nodiscard]] column_type parse_type(std::string_view text, const data::time_zone& server_zone = {});
+[[nodiscard]] column_type parse_type(std::string_view text, const values::time_zone& server_zone = {});
 
 }  // namespace moldau::connectors::clickhouse

@@ -14,7 +14,7 @@ namespace {
 using connect::schema;
 using connect::value;
 using connect::value_kind;
-using data::logical_kind;
+using values::logical_kind;
 
 /// A value without a schema may still be a date, a time or a struct.
 schema type_or_own(const schema& type, const value& one) {
@@ -27,16 +27,16 @@ schema type_or_own(const schema& type, const value& one) {
 /// Debezium's numbers needn't be in the column's unit.
 value to_time(const column_type& type, const schema& from_type, const value& from) {
   if (from.kind() != value_kind::int32 && from.kind() != value_kind::int64) return from;
-  const data::logical_type logical = data::logical_type_of(from_type);
+  const values::logical_type logical = values::logical_type_of(from_type);
   if (logical.kind == logical_kind::date) return value::date(static_cast<std::int32_t>(from.integer()));
   if (type.kind == type_kind::time) {
     if (logical.fraction_digits == type.scale) return from;
     // Text can't name a time beyond one day.
     const bool is_span = logical.kind == logical_kind::time || logical.kind == logical_kind::duration;
-    const auto time = data::read_time(logical, from);
+    const auto time = values::read_time(logical, from);
     if (const auto count = is_span && time ? time->count(type.scale) : std::nullopt) return *count;
   }
-  const value text = data::to_readable(from_type, from);
+  const value text = values::to_readable(from_type, from);
   // Like any number, a local timestamp counts from 1970 in UTC, whatever the column's zone.
   const bool lacks_zone = logical.kind == logical_kind::local_timestamp && text.kind() == value_kind::string;
   return lacks_zone ? value(std::string(text.text()) + "Z") : text;
@@ -92,7 +92,7 @@ value to_tuple(const column_type& type, const schema& from_type, const value& fr
 
 /// Connect's own dates and times choose their alternative by their kind.
 value to_variant(const column_type& type, const schema& from_type, const value& from) {
-  const logical_kind kind = data::logical_type_of(from_type).kind;
+  const logical_kind kind = values::logical_type_of(from_type).kind;
   const bool is_span = kind == logical_kind::time || kind == logical_kind::duration;
   const bool is_time_of_connect = from.kind() >= value_kind::date && from.kind() <= value_kind::timestamp;
   const type_kind wanted = is_span                      ? type_kind::time
@@ -101,7 +101,7 @@ value to_variant(const column_type& type, const schema& from_type, const value& 
   const auto own = std::ranges::find(type.children, wanted, &column_type::kind);
   if (own != type.children.end() && is_time_of_connect) return from;
   if (own != type.children.end() && kind == logical_kind::date) return to_time(*own, from_type, from);
-  return data::to_readable(from_type, from);
+  return values::to_readable(from_type, from);
 }
 
 }  // namespace
@@ -121,7 +121,7 @@ value to_column_value(const column_type& type, const schema& given, const value&
     const auto index = static_cast<std::size_t>(branch - from.items().data());
     return to_column_value(type, from.type().field_type(index), *branch, keeps_types);
   }
-  const bool is_decimal = data::logical_type_of(from_type).kind == logical_kind::decimal;
+  const bool is_decimal = values::logical_type_of(from_type).kind == logical_kind::decimal;
   switch (type.kind) {
     case type_kind::array:
       return to_array(type, from_type, from, keeps_types);
@@ -139,12 +139,12 @@ value to_column_value(const column_type& type, const schema& given, const value&
     case type_kind::string:
     case type_kind::fixed_string:
     case type_kind::json:
-      if (keeps_types) return data::to_readable(from_type, from);
+      if (keeps_types) return values::to_readable(from_type, from);
       break;
     default:
       break;
   }
-  return is_decimal && from.kind() == value_kind::structure ? data::read_decimal(from).value_or(from) : from;
+  return is_decimal && from.kind() == value_kind::structure ? values::read_decimal(from).value_or(from) : from;
 }
 
 }  // namespace moldau::connectors::clickhouse

@@ -31,7 +31,7 @@ std::string number_text(const value& from) {
     case value_kind::float32:
       return shortest_text(static_cast<float>(from.number()));
     case value_kind::float64:
-      return data::has_notation(from) ? data::written_text(from) : shortest_text(from.number());
+      return values::has_notation(from) ? values::written_text(from) : shortest_text(from.number());
     case value_kind::decimal:
       if (from.bytes().size() > digits_max || std::abs(std::int64_t{from.scale()}) > digits_max) return {};
       return connect::decimal_text(from);

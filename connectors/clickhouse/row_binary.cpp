@@ -59,7 +59,7 @@ bool append_text(std::string& to, const value& from) {
     return false;
   }
   std::string json;
-  if (!data::append_json(json, from)) return false;
+  if (!values::append_json(json, from)) return false;
   append_string(to, json);
   return true;
 }
@@ -115,7 +115,7 @@ bool has_only_native_numbers(const value& from) {
 
 result<void> append_json_object(std::string& to, const column_type& type, const value& from) {
   std::string json;
-  MOLDAU_TRY(data::append_json(json, from));
+  MOLDAU_TRY(values::append_json(json, from));
   if (!json.starts_with('{')) return misfit(type, from, "it is not an object");
   if (!has_only_native_numbers(from)) return misfit(type, from, "a number would be rounded");
   append_string(to, json);
@@ -204,7 +204,7 @@ result<void> append_variant(std::string& to, const column_type& type, const valu
 
 result<void> append_composite(std::string& to, const column_type& type, const value& from) {
   if (from.kind() == value_kind::string) {
-    const auto parsed = data::parse_record_json(from.text());
+    const auto parsed = values::parse_record_json(from.text());
     if (!parsed || (!is_object(*parsed) && parsed->kind() != value_kind::array)) return misfit(type, from);
     return append_composite(to, type, *parsed);
   }

@@ -71,18 +71,18 @@ result<std::optional<value>> take_tsv_field(std::string_view& line, const row_wr
 /// For a table that has no column for any of the event's own fields.
 result<value> open_event(const value& event, const row_writer::options& with) {
   const auto refuse = [](const std::string& why) {
-    return bad_data(why + ", add " + std::string(data::rows_settings) + " to the connector");
+    return bad_data(why + ", add " + std::string(values::rows_settings) + " to the connector");
   };
   // Without its schema, an event has decimals in base64 and times without a unit.
-  if (!with.opens_events || (!event.type() && !data::is_document_event(event))) {
+  if (!with.opens_events || (!event.type() && !values::is_document_event(event))) {
     return refuse("it is a change event, and none of its fields has a column. To write its row");
   }
-  MOLDAU_TRY_ASSIGN(const data::row_change change, data::read_event_row({event.type(), event}));
-  if (change.operation == data::row_operation::truncate) return bad_data("it says that its table was truncated");
-  if (change.operation == data::row_operation::remove) {
+  MOLDAU_TRY_ASSIGN(const values::row_change change, values::read_event_row({event.type(), event}));
+  if (change.operation == values::row_operation::truncate) return bad_data("it says that its table was truncated");
+  if (change.operation == values::row_operation::remove) {
     return refuse("it deletes a row, but this sink only adds rows. To skip deletions");
   }
-  MOLDAU_TRY_ASSIGN(const connect::typed_value row, data::to_plain_document(change.row));
+  MOLDAU_TRY_ASSIGN(const connect::typed_value row, values::to_plain_document(change.row));
   return row.value;
 }
 
@@ -154,7 +154,7 @@ result<void> row_writer::append(std::string& to, const value& row, std::set<std:
     MOLDAU_TRY(match_text(row.text()));
   } else {
     if (is_text) {
-      MOLDAU_TRY_ASSIGN(parsed, data::parse_record_json(row.text()));
+      MOLDAU_TRY_ASSIGN(parsed, values::parse_record_json(row.text()));
     }
     const value& object = is_text ? parsed : row;
     if (options_.keeps_types && !accept_change(object)) return {};
@@ -164,7 +164,7 @@ result<void> row_writer::append(std::string& to, const value& row, std::set<std:
         lost_.insert(lost_change::no_key);
         return {};
       }
-      if (has_match || (!data::is_change_event(object) && !data::is_document_event(object))) return matched;
+      if (has_match || (!values::is_change_event(object) && !values::is_document_event(object))) return matched;
       MOLDAU_TRY_ASSIGN(const value opened, open_event(object, options_));
       return append(to, opened, unknown_fields);
     }
@@ -193,7 +193,7 @@ bool row_writer::complete_change(const value& key) {
     // A deletion has its key's times as text, which must give the same bytes as the row's own values did.
     if (const auto at =
             is_deletion_ && key.type() && fields_[i] != nullptr ? key.type().index_of(one.name) : std::nullopt;
-        at && data::to_readable(key.type().field_type(*at), key.items()[*at]) == *fields_[i]) {
+        at && values::to_readable(key.type().field_type(*at), key.items()[*at]) == *fields_[i]) {
       fields_[i] = &(derived_[i] = to_column_value(one.type, key.type().field_type(*at), key.items()[*at], true));
     }
     if (one.role == column_role::deletion_mark && (is_deletion_ || (fields_[i] == nullptr && !one.has_default))) {

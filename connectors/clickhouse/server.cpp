@@ -91,7 +91,7 @@ result<std::vector<server::row>> server::query(const std::string& select) {
   std::vector<row> rows;
   for (const auto line : std::views::split(response.body, '\n')) {
     if (line.empty()) continue;
-    const auto parsed = data::parse_json({line.begin(), line.end()});
+    const auto parsed = values::parse_json({line.begin(), line.end()});
     if (!parsed || parsed->items().empty()) return error_in(response);
     rows.emplace_back();
     for (const connect::value& field : parsed->items()) rows.back().emplace_back(field.text());

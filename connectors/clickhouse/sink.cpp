@@ -51,7 +51,7 @@ result<void> report_positions(const sink_options& options, const sink_inspection
 }  // namespace
 
 connect::sink_declaration clickhouse_sink::declare(const connect::settings& given) {
-  const bool marks_deletions = given.flag(data::opt_in::typed_values);
+  const bool marks_deletions = given.flag(values::opt_in::typed_values);
   return {.rows = connect::row_need::preferred,
           .text = connect::raw_values::parsed,
           .bytes = connect::raw_values::refused,
@@ -138,7 +138,7 @@ result<void> clickhouse_sink_task::put(std::span<const record> records) {
 
 result<void> clickhouse_sink_task::flush_all(bool is_deferred) {
   if (auto done = write_streams(is_deferred); !done) {
-    context_->retry_after_ms(data::backoff_ms(100, failures_ - 1, 12'800));
+    context_->retry_after_ms(values::backoff_ms(100, failures_ - 1, 12'800));
     return done;
   }
   failures_ = 0;

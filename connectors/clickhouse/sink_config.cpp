@@ -159,7 +159,7 @@ void check_parsing(const settings& with, const name_value_pairs& given, std::vec
   for (std::string& message : apply_parsing_settings(given, rows)) {
     out.push_back({"clickhouseSettings", std::move(message)});
   }
-  if (const auto zone = given.find("session_timezone"); zone != given.end() && !data::time_zone::find(zone->second)) {
+  if (const auto zone = given.find("session_timezone"); zone != given.end() && !values::time_zone::find(zone->second)) {
     out.push_back({"clickhouseSettings", "session_timezone isn't a known time zone: " + zone->second});
   }
 }
@@ -206,7 +206,7 @@ void check_server(const settings& with, std::vector<config_mistake>& out) {
   server database(options.server);
   const auto found = database.query("SELECT name FROM system.databases WHERE name = " + quote_text(options.database));
   if (!found) {
-    if (data::opt_in::waits_out(with, found.error())) return;
+    if (values::opt_in::waits_out(with, found.error())) return;
     const bool is_login = found.error().code == errc::sasl_authentication_failed;
     out.push_back({is_login ? "username" : "hostname", "Could not connect: " + found.error().message});
     return;
@@ -351,8 +351,8 @@ sink_options sink_options::from(const settings& with) {
   for (const required_setting& one : required_settings) {
     if (one.value != nullptr && (out.is_exactly_once || !one.is_for_exactly_once)) given[one.name] = one.value;
   }
-  out.rows.opens_events = data::allows_implicit_rows(with);
-  out.rows.keeps_types = with.flag(data::opt_in::typed_values);
+  out.rows.opens_events = values::allows_implicit_rows(with);
+  out.rows.keeps_types = with.flag(values::opt_in::typed_values);
   out.rows.text = read_text_format(with);
   out.unsupported_settings = apply_parsing_settings(given, out.rows);
   return out;

@@ -27,7 +27,7 @@ result<table_definition> read_table(server& from, const table_name& name) {
   }
   const server::row& about = tables[0];
   const std::string_view zone_name = from.session_zone().empty() ? about.at(2) : from.session_zone();
-  MOLDAU_TRY_ASSIGN(const data::time_zone zone, data::time_zone::find(zone_name));
+  MOLDAU_TRY_ASSIGN(const values::time_zone zone, values::time_zone::find(zone_name));
   table_definition out{.name = name,
                        .engine = about.at(0),
                        .engine_clause = about.at(1),

@@ -79,7 +79,7 @@ table_writer::encoded_batch table_writer::encode(std::span<queued_record> record
   for (queued_record& one : records) {
     if (one.is_reported) continue;
     if (options_.rows.keeps_types && !table_.replaces_rows() &&
-        std::ranges::count(one->headers, data::resent_header, &connect::header::name) > 0) {
+        std::ranges::count(one->headers, values::resent_header, &connect::header::name) > 0) {
       out.lost_changes.insert(lost_change::resent_row);
       continue;
     }

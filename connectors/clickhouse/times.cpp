@@ -43,13 +43,13 @@ struct iso_reader {
     return number;
   }
   std::int64_t days() {
-    data::civil_date date{.year = digits(4, 9999)};
+    values::civil_date date{.year = digits(4, 9999)};
     expect('-');
     date.month = static_cast<unsigned>(digits(2, 12));
     expect('-');
     date.day = static_cast<unsigned>(digits(2, 31));
-    const std::int64_t out = data::to_days(date.year, date.month, date.day);
-    is_valid = is_valid && data::to_civil(out) == date;
+    const std::int64_t out = values::to_days(date.year, date.month, date.day);
+    is_valid = is_valid && values::to_civil(out) == date;
     return out;
   }
   instant time_of_day() {
@@ -122,7 +122,7 @@ result<std::int64_t> ticks_of_number(const column_type& type, const value& from)
   if (!ticks) return bad_data("digits would be lost, or it is not a time");
   // Today's time in a unit that is ten or more times too coarse falls before 1976, as do days and dates like 20260301.
   const std::int64_t suspect_until =
-      data::to_days(1976, 1, 1) * seconds_per_day * powers_of_ten[static_cast<std::size_t>(type.scale)];
+      values::to_days(1976, 1, 1) * seconds_per_day * powers_of_ten[static_cast<std::size_t>(type.scale)];
   if (type.kind == type_kind::date_time && !has_fraction && *ticks > 0 && *ticks < suspect_until) {
     return bad_data(
         "a whole number counts in the column's unit, which would give a time from 1970 to 1975. "
@@ -135,7 +135,8 @@ result<std::int64_t> unchecked_ticks_of(const column_type& type, const value& fr
   const bool is_time_column = type.kind == type_kind::time;
   if (from.kind() == value_kind::date && !is_time_column) return ticks_at(type, {from.integer() * seconds_per_day});
   if (from.kind() == (is_time_column ? value_kind::time : value_kind::timestamp)) {
-    return ticks_at(type, {data::floor_div(from.integer(), 1000), data::floor_mod(from.integer(), 1000) * 1'000'000});
+    return ticks_at(type,
+                    {values::floor_div(from.integer(), 1000), values::floor_mod(from.integer(), 1000) * 1'000'000});
   }
   if (from.text().find_first_not_of("0123456789.", 1) == std::string_view::npos) return ticks_of_number(type, from);
   MOLDAU_TRY_ASSIGN(const instant when, parse_instant(type, from.text()));
@@ -143,11 +144,11 @@ result<std::int64_t> unchecked_ticks_of(const column_type& type, const value& fr
 }
 
 bool is_in_range(const column_type& type, std::int64_t ticks) {
-  const std::int64_t seconds = data::floor_div(ticks, powers_of_ten[static_cast<std::size_t>(type.scale)]);
+  const std::int64_t seconds = values::floor_div(ticks, powers_of_ten[static_cast<std::size_t>(type.scale)]);
   if (type.kind == type_kind::time) return seconds > -3'600'000 && seconds < 3'600'000;
   if (type.size == 2) return ticks >= 0 && ticks <= UINT16_MAX;
   if (type.kind == type_kind::date_time && type.size == 4) return ticks >= 0 && ticks <= std::int64_t{UINT32_MAX};
-  const std::int64_t days = type.kind == type_kind::date ? ticks : data::floor_div(seconds, seconds_per_day);
+  const std::int64_t days = type.kind == type_kind::date ? ticks : values::floor_div(seconds, seconds_per_day);
   return days >= first_day && days <= last_day;
 }
 

@@ -6,18 +6,18 @@ namespace moldau::connectors {
 
 /// Whether the schema is a date or a timestamp, of Connect or of Debezium. `type` may be none.
 [[nodiscard]] inline bool is_calendar_type(const connect::schema& type) {
-  using enum data::logical_kind;
-  const data::logical_kind kind = data::logical_type_of(type).kind;
+  using enum values::logical_kind;
+  const values::logical_kind kind = values::logical_type_of(type).kind;
   return kind == date || kind == local_timestamp || kind == instant;
 }
 
 /// For a target that takes a number for milliseconds: Debezium's dates and timestamps in other units become ISO 8601.
 [[nodiscard]] inline connect::value to_text_or_ms(const connect::schema& type, const connect::value& one) {
   if (!is_calendar_type(type) || type.name() == connect::date_name) return one;
-  const data::logical_type logical = data::logical_type_of(type);
+  const values::logical_type logical = values::logical_type_of(type);
   const bool is_ready = logical.fraction_digits == 3 || one.kind() == connect::value_kind::string;
   // Debezium's IsoDate ends with a Z, which few parsers take.
-  return is_ready && logical.kind != data::logical_kind::date ? one : data::to_readable(type, one);
+  return is_ready && logical.kind != values::logical_kind::date ? one : values::to_readable(type, one);
 }
 
 }  // namespace moldau::connectors

@@ -11,7 +11,7 @@ namespace {
 std::string without_comments(std::string_view text) {
   if (text.starts_with("\xef\xbb\xbf")) text.remove_prefix(3);
   std::string out;
-  for (data::json_nesting nesting; !text.empty();) {
+  for (values::json_nesting nesting; !text.empty();) {
     std::size_t size = 1;
     if (!nesting.is_in_string() && (text.starts_with("//") || text.starts_with("/*"))) {
       const std::string_view end = text[1] == '/' ? "\n" : "*/";

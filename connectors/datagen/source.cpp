@@ -6,8 +6,8 @@
 #include <random>
 #include <utility>
 
-#include "quickstarts.hpp"
 #include "core/schema/limits.hpp"
+#include "quickstarts.hpp"
 
 namespace moldau::connectors::datagen {
 namespace {

@@ -8,9 +8,9 @@
 #include <utility>
 
 #include "annotations.hpp"
+#include "core/schema/avro_codec.hpp"
 #include "moldau/connect/decimal.hpp"
 #include "moldau/schema/framing.hpp"
-#include "core/schema/avro_codec.hpp"
 #include "text_pattern.hpp"
 
 namespace moldau::connectors::datagen {

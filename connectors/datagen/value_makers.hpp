@@ -6,9 +6,9 @@
 #include <string>
 #include <vector>
 
+#include "core/schema/avro_types.hpp"
 #include "moldau/core/result.hpp"
 #include "random.hpp"
-#include "core/schema/avro_types.hpp"
 
 namespace moldau::connectors::datagen {
 

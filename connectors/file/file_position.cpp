@@ -131,7 +131,7 @@ result<bool> file_position::is_in(log_file& file) const {
 
 offset_maker::offset_maker(other_positions others)
     : others_(std::move(others)),
-      names_(std::make_shared<data::shared_json_names>(std::vector<value>{
+      names_(std::make_shared<values::shared_json_names>(std::vector<value>{
           "position", "inode", "start", "end", "modified", "created", "others", "checksum", "others_details"})) {}
 
 value offset_maker::make(const file_position& current) const {
@@ -141,7 +141,7 @@ value offset_maker::make(const file_position& current) const {
                                  others_.positions,  field(current.checksum), others_.details};
   const std::size_t size = fields.size() - (others_.details.is_null() ? 1 : 0);
   if (current.open_row_bytes <= 0) {
-    return data::make_map_with_names(names_, size, [&](std::size_t i) { return std::move(fields[i]); });
+    return values::make_map_with_names(names_, size, [&](std::size_t i) { return std::move(fields[i]); });
   }
   std::vector<value::entry> all(size);
   for (std::size_t i = 0; i < size; ++i) all[i] = {names_->all[i], fields[i]};

@@ -69,7 +69,7 @@ class offset_maker {
 
  private:
   other_positions others_;
-  data::names_handle names_;
+  values::names_handle names_;
 };
 
 struct stored_log {

@@ -9,7 +9,7 @@ namespace moldau::connectors::file {
 result<line_joiner> line_joiner::open(std::string_view start_pattern, std::function<void()> on_no_match) {
   line_joiner out;
   out.on_no_match_ = std::move(on_no_match);
-  MOLDAU_TRY_ASSIGN(out.first_line_, data::java_pattern::compile("(?:" + std::string(start_pattern) + ")(?s:.*)"));
+  MOLDAU_TRY_ASSIGN(out.first_line_, values::java_pattern::compile("(?:" + std::string(start_pattern) + ")(?s:.*)"));
   return out;
 }
 

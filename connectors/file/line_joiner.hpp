@@ -28,7 +28,7 @@ class line_joiner {
                                                                 std::size_t from, line_splitter::remainder rest);
 
  private:
-  data::java_pattern first_line_;
+  values::java_pattern first_line_;
   /// Empty after the first match or call.
   std::function<void()> on_no_match_;
   std::string text_;

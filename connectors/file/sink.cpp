@@ -99,8 +99,8 @@ result<void> file_sink_task::put(std::span<const record> records) {
   text_.clear();
   for (const record& one : records) {
     if (!has_json_) {
-      data::append_java_text(text_, one.value);
-    } else if (const auto written = data::append_json(text_, one.value); !written) {
+      values::append_java_text(text_, one.value);
+    } else if (const auto written = values::append_json(text_, one.value); !written) {
       MOLDAU_TRY(context_->report(one, written.error()));
       continue;
     }

@@ -24,7 +24,7 @@ constexpr std::int64_t idle_wait_ms = 200;
 /// A number may get more digits.
 bool is_complete_json(std::string_view line) {
   const std::string_view text = connect::detail::trim(line);
-  return text.empty() || (text.find_first_of("-0123456789") != 0 && data::parse_record_json(text).has_value());
+  return text.empty() || (text.find_first_of("-0123456789") != 0 && values::parse_record_json(text).has_value());
 }
 
 }  // namespace
@@ -58,7 +58,7 @@ config_definition file_source::definition() {
        .doc =
            "A regular expression for the beginning of a log entry, such as [0-9]{4}- for a date. Other lines, such as "
            "those of a stack trace, stay in the record of the entry before them",
-       .check = data::check_java_pattern},
+       .check = values::check_java_pattern},
       {.name = "filename.as",
        .default_value = "none",
        .doc = "Gives each record the path of its log: header puts it into the header 'filename', and key into the key",
@@ -273,7 +273,7 @@ result<void> file_source_task::add_line(log_set::found_line& found, std::vector<
   }
   if (has_json_) {
     if (connect::detail::trim(line.text).empty()) return {};
-    auto document = data::parse_record_json(line.text);
+    auto document = values::parse_record_json(line.text);
     if (document) {
       add_record({}, *std::move(document));
       return {};

@@ -215,7 +215,7 @@ std::unexpected<error> endpoint::retry_later(const std::string& reason, std::int
     return connect::fatal(reason + "; giving up after " + std::to_string(failures_) + " retries (max.retries)");
   }
   const std::int64_t first_ms = settings_.integer("retry.backoff.ms");
-  const std::int64_t backoff_ms = std::max(first_ms, data::backoff_ms(first_ms, failures_++, backoff_ms_max));
+  const std::int64_t backoff_ms = std::max(first_ms, values::backoff_ms(first_ms, failures_++, backoff_ms_max));
   // Jitter keeps tasks from retrying all at once.
   static thread_local std::minstd_rand random{std::random_device()()};
   retry_delay_ms_ = std::max(std::uniform_int_distribution<std::int64_t>(backoff_ms, backoff_ms * 5 / 4)(random),
@@ -233,7 +233,7 @@ result<http_response> endpoint::request_token(const std::string& form) {
       return encodes_client_login_ ? url_part(settings_.text(key)) : std::string(settings_.text(key));
     };
     const std::string login = part("oauth2.client.id") + ":" + part("oauth2.client.secret");
-    request.headers.emplace_back("Authorization", "Basic " + data::to_base64(std::as_bytes(std::span(login))));
+    request.headers.emplace_back("Authorization", "Basic " + values::to_base64(std::as_bytes(std::span(login))));
   }
   return send_with(token_client_.value(), request);
 }
@@ -262,7 +262,7 @@ result<void> endpoint::fetch_token() {
     encodes_client_login_ = !encodes_client_login_;
     MOLDAU_TRY_ASSIGN(response, request_token(form));
   }
-  const connect::value reply = data::parse_json(response.body).value_or(connect::value());
+  const connect::value reply = values::parse_json(response.body).value_or(connect::value());
   const std::string property(settings_.text("oauth2.token.property"));
   if (!response.is_success() || reply[property].text().empty()) {
     // The rest of the body may hold a token.

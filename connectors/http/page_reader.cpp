@@ -84,7 +84,7 @@ std::optional<long double> seconds_in(std::string_view text) {
   const auto month = field("-/", 2);
   const auto day = field("-/", 2);
   if (!year || !month || !day) return std::nullopt;
-  std::int64_t seconds = data::to_days(*year, *month, *day) * 86'400;
+  std::int64_t seconds = values::to_days(*year, *month, *day) * 86'400;
   seconds += field("Tt ", 2).value_or(0) * 3600;
   seconds += field(":", 2).value_or(0) * 60;
   seconds += field(":", 2).value_or(0);
@@ -157,7 +157,7 @@ std::unexpected<error> refuse_body(endpoint& api, const std::string& server, con
       "The response of " + server + " (" + std::string(response.header("content-type")) + ") can't be read: ";
   std::string repaired = response.body;
   const std::string cause = blank_unreadable_values(repaired);
-  if (!cause.empty() && data::parse_json(repaired)) {
+  if (!cause.empty() && values::parse_json(repaired)) {
     return connect::fatal(problem + "it has " + cause +
                           ". Correct that record at the API, or set the connector's offset past it");
   }
@@ -186,14 +186,14 @@ std::string_view error_field(const value& document, std::string_view data_pointe
 
 result<void> read_items(std::span<const value> list, const source_options& options, page& to) {
   for (const value& one : list) {
-    page_item item{.content = one, .content_hash = stable_hash(data::to_json(one)), .id = {}, .offset = {}};
+    page_item item{.content = one, .content_hash = stable_hash(values::to_json(one)), .id = {}, .offset = {}};
     if (!options.id_pointer.empty()) {
-      item.id = scalar_text(data::find_by_pointer(one, options.id_pointer));
+      item.id = scalar_text(values::find_by_pointer(one, options.id_pointer));
       if (item.id.empty())
         return connect::fatal("A record has no id at " + options.id_pointer + " (http.record.id.json.pointer)");
     }
     if (options.mode == paging::chaining) {
-      item.offset = scalar_text(data::find_by_pointer(one, options.offset_pointer));
+      item.offset = scalar_text(values::find_by_pointer(one, options.offset_pointer));
       if (item.offset.empty()) {
         return connect::fatal("A record has no offset at " + options.offset_pointer + " (http.offset.json.pointer)");
       }
@@ -209,7 +209,7 @@ result<void> read_items(std::span<const value> list, const source_options& optio
 
 result<void> read_list(endpoint& api, const http_response& response, const value& document,
                        const source_options& options, page& to) {
-  const value* const list = data::find_by_pointer(document, options.data_pointer);
+  const value* const list = values::find_by_pointer(document, options.data_pointer);
   const auto other_list = [&] { return find_list(document).value_or("?"); };
   if (const std::string name(error_field(document, options.data_pointer)); !name.empty()) {
     if (list == nullptr || list->is_null()) {
@@ -217,7 +217,7 @@ result<void> read_list(endpoint& api, const http_response& response, const value
     }
     const std::string problem = "The response may lack records, according to its field '" + name + "'";
     if (!options.accepts_partial_responses) {
-      return api.retry_later(problem + ": " + data::to_json(document[name]).substr(0, 300) +
+      return api.retry_later(problem + ": " + values::to_json(document[name]).substr(0, 300) +
                              ". behavior.on.partial.response=accept takes such pages");
     }
     to.warning = problem + ". It is accepted (behavior.on.partial.response)";
@@ -244,7 +244,7 @@ result<void> read_list(endpoint& api, const http_response& response, const value
 result<void> read_next(const http_response& response, const value& document, const source_options& options, page& to) {
   std::string next;
   if (!options.next_pointer.empty()) {
-    const value* const found = data::find_by_pointer(document, options.next_pointer);
+    const value* const found = values::find_by_pointer(document, options.next_pointer);
     next = scalar_text(found);
     if (found != nullptr && (found->kind() == value_kind::map || found->kind() == value_kind::array)) {
       return connect::fatal("The response has no text or number at " + options.next_pointer +
@@ -323,7 +323,7 @@ result<page> read_page(endpoint& api, const source_options& options, const std::
   }
   value document;
   if (!connect::detail::trim(response.body).empty()) {
-    auto parsed = data::parse_record_json(response.body);
+    auto parsed = values::parse_record_json(response.body);
     if (!parsed) return refuse_body(api, server_of(request.target), response, parsed.error());
     document = *std::move(parsed);
     MOLDAU_TRY(read_list(api, response, document, options, out));

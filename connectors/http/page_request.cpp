@@ -110,7 +110,7 @@ std::string body_for(const source_options& options, const std::string& offset) {
   }
   if (!is_json) return with_offset(options.body, url_part(offset));
   std::string quoted;
-  data::append_json_string(quoted, offset);
+  values::append_json_string(quoted, offset);
   return with_offset(options.body, std::string_view(quoted).substr(1, quoted.size() - 2));
 }
 

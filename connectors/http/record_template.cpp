@@ -26,7 +26,7 @@ value placeholder_value(std::string_view name, const connect::record& from) {
   if (name == "key") return from.key;
   const std::string_view rest = name.substr(name.find('.') + 1);
   if (!name.starts_with("header.")) {
-    const value* const field = data::find_field(name.starts_with("key.") ? from.key : from.value, rest);
+    const value* const field = values::find_field(name.starts_with("key.") ? from.key : from.value, rest);
     return field != nullptr ? *field : value();
   }
   const auto last =
@@ -40,7 +40,7 @@ result<std::string> placeholder_text(const std::string& name, const connect::rec
   if (found.kind() == value_kind::string || found.kind() == value_kind::bytes)
     return std::string(as_text(found.bytes()));
   std::string json;
-  MOLDAU_TRY(data::append_json(json, found));
+  MOLDAU_TRY(values::append_json(json, found));
   return json;
 }
 

@@ -104,7 +104,7 @@ result<http_sink_task::message> http_sink_task::message_for(const record& one) c
   }
   if (out.is_delete()) return out;
   if (options_.writes_json || (one.value.kind() != value_kind::string && one.value.kind() != value_kind::bytes)) {
-    MOLDAU_TRY(data::append_json(out.body, one.value));
+    MOLDAU_TRY(values::append_json(out.body, one.value));
     return out;
   }
   out.body = as_text(one.value.bytes());

@@ -3,9 +3,9 @@
 #include <utility>
 
 #include "common/avro/avro_blocks.hpp"
+#include "core/schema/avro_codec.hpp"
 #include "file_store.hpp"
 #include "moldau/schema/framing.hpp"
-#include "core/schema/avro_codec.hpp"
 
 namespace moldau::connectors::iceberg {
 namespace {

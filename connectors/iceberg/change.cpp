@@ -80,7 +80,7 @@ result<change> read_change(const connect::record& one, const sink_options& optio
   if (is_change_envelope(one.value)) return read_envelope(one.value);
   MOLDAU_TRY_ASSIGN(out.is_delete, read_deleted_marker(one.value[deleted_marker]));
   if (options.cdc_field.empty() || out.is_delete) return out;
-  const value* const operation = data::find_field(one.value, options.cdc_field);
+  const value* const operation = values::find_field(one.value, options.cdc_field);
   if (operation == nullptr) return bad_data("The record has no field " + options.cdc_field + " with its operation");
   MOLDAU_TRY_ASSIGN(out.is_delete, is_delete_operation(operation->text()));
   return out;

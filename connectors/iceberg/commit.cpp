@@ -144,7 +144,7 @@ result<void> commit_snapshot(const table_client& table, const staged_snapshot& s
     if (done) return {};
     failure = done.error();
     tried_sequence_number = base.last_sequence_number;
-    const std::int64_t most_ms = data::backoff_ms(commit_backoff_ms, attempt, commit_backoff_max_ms);
+    const std::int64_t most_ms = values::backoff_ms(commit_backoff_ms, attempt, commit_backoff_max_ms);
     if (!table.with.wait_ms(unique_number() % most_ms)) return connect::retriable(failure->message);
   }
 }

@@ -114,7 +114,7 @@ table_options read_table(const connect::settings& with, const std::string& prefi
     if (!terms) refuse(out, key, "is invalid: " + terms.error().message);
   }
   if (const std::string key = prefix + "route-regex"; with.has(key)) {
-    const auto pattern = data::java_pattern::compile(trimmed(with, key));
+    const auto pattern = values::java_pattern::compile(trimmed(with, key));
     if (pattern) options.route = *pattern;
     if (!pattern) refuse(out, key, "is invalid: " + pattern.error().message);
   }
@@ -173,7 +173,7 @@ sink_options read_options(const connect::settings& with, mistakes& out) {
                        .create_properties = with_prefix(with, create_prefix),
                        .write_properties = with_prefix(with, write_prefix),
                        .cdc_field = trimmed(with, "iceberg.tables.cdc-field"),
-                       .placeholder = data::value_placeholder(with.text("unavailable.value.placeholder")),
+                       .placeholder = values::value_placeholder(with.text("unavailable.value.placeholder")),
                        .commit_interval_ms = with.integer("iceberg.control.commit.interval-ms"),
                        .retry_ms = with.integer("retry.backoff.ms"),
                        .buffer_bytes = static_cast<std::size_t>(with.integer("iceberg.buffer.bytes"))};
@@ -185,7 +185,7 @@ sink_options read_options(const connect::settings& with, mistakes& out) {
                    .rounds_nanoseconds = flag("round-nanoseconds"),
                    .defers_null_columns = flag("defer-null-columns"),
                    .has_deleted_marker = options.upserts,
-                   .expects_fractions = with.flag(data::opt_in::typed_values)};
+                   .expects_fractions = with.flag(values::opt_in::typed_values)};
   if (options.rules.evolves && options.rules.ignores_unknown_fields) {
     refuse(out, "iceberg.tables.ignore-unknown-fields", "can't be combined with iceberg.tables.evolve-schema-enabled");
   }

@@ -22,7 +22,7 @@ struct table_options {
   std::string branch;
   std::vector<std::string> id_columns;
   std::vector<partition_term> partition_by;
-  std::optional<data::java_pattern> route;
+  std::optional<values::java_pattern> route;
 };
 
 struct sink_options {
@@ -46,7 +46,7 @@ struct sink_options {
 
   bool upserts = false;
   std::string cdc_field;
-  data::value_placeholder placeholder;
+  values::value_placeholder placeholder;
 
   std::int64_t commit_interval_ms = 0;
   std::int64_t retry_ms = 0;

@@ -102,7 +102,7 @@ mistakes sink_connector::check(const connect::settings& with) {
   if (const auto loaded = load_parquet_writer(); !loaded) return {{"connector.class", loaded.error().message}};
   options.http.request_timeout_ms = std::min(options.http.request_timeout_ms, validation_timeout_ms);
   const auto reached = make_rest_catalog(options.catalog, options.http)->properties();
-  if (!reached && !data::opt_in::waits_out(with, reached.error())) {
+  if (!reached && !values::opt_in::waits_out(with, reached.error())) {
     out.push_back({"iceberg.catalog.uri", reached.error().message});
   }
   return out;

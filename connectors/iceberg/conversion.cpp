@@ -51,7 +51,7 @@ std::optional<int128> scaled_number(const value& one, std::int32_t scale) {
     return std::nullopt;
   }
   if (!is_text && !is_whole_number(one) && !is_float(one) && one.kind() != value_kind::decimal) return std::nullopt;
-  const auto parsed = connect::parse_decimal(is_text ? std::string(one.text()) : data::java_text(one), scale);
+  const auto parsed = connect::parse_decimal(is_text ? std::string(one.text()) : values::java_text(one), scale);
   return parsed ? unscaled_of(*parsed) : std::nullopt;
 }
 
@@ -61,10 +61,10 @@ std::optional<double> exact_double(const value& one) {
     return static_cast<int128>(one.number()) == one.integer() ? std::optional(one.number()) : std::nullopt;
   }
   if (one.kind() != value_kind::string && one.kind() != value_kind::decimal) return std::nullopt;
-  const std::string text = one.kind() == value_kind::string ? std::string(one.text()) : data::java_decimal(one);
+  const std::string text = one.kind() == value_kind::string ? std::string(one.text()) : values::java_decimal(one);
   if (text == "NaN" || text == "Infinity" || text == "-Infinity") return connect::detail::parse<double>(text);
   // The JSON reader gives a float64 only if that changes no digit.
-  const auto parsed = data::parse_json(text);
+  const auto parsed = values::parse_json(text);
   return parsed && (is_float(*parsed) || is_whole_number(*parsed)) ? exact_double(*parsed) : std::nullopt;
 }
 
@@ -73,7 +73,7 @@ bool fits_float(double number) {
   if (!std::isfinite(number)) return true;
   if (std::abs(number) > 3.4028235e38) return false;
   const auto narrow = static_cast<float>(number);
-  return narrow == number || connect::detail::parse<double>(data::java_float(narrow)) == number;
+  return narrow == number || connect::detail::parse<double>(values::java_float(narrow)) == number;
 }
 
 bool has_digits_below_microseconds(std::string_view text) {
@@ -105,7 +105,7 @@ std::optional<std::int64_t> time_from_number(type_kind kind, const schema& type,
     const bool are_instants = is_instant && (named == type_kind::timestamp || named == type_kind::timestamptz);
     if (named != kind && !are_instants) return std::nullopt;
     if (kind == type_kind::date) return number;
-    const auto time = data::read_time(data::logical_type_of(type), value(number));
+    const auto time = values::read_time(values::logical_type_of(type), value(number));
     return time ? time->count(6) : std::nullopt;
   } else if (type && type.name().starts_with("io.debezium.time.")) {
     // A year or a duration is no time in any unit.
@@ -129,9 +129,9 @@ std::optional<std::string_view> text_of(const value& one, std::string& scratch) 
   if (one.kind() == value_kind::string) return connect::is_utf8(one.text()) ? std::optional(one.text()) : std::nullopt;
   if (one.kind() == value_kind::bytes || one.kind() > value_kind::decimal) return std::nullopt;
   scratch.clear();
-  if (one.kind() == value_kind::decimal) return scratch = connect::decimal_text(data::remove_decimal_padding(one));
-  if (is_float(one)) return scratch = data::java_text(one);
-  if (!data::append_json(scratch, one)) return std::nullopt;
+  if (one.kind() == value_kind::decimal) return scratch = connect::decimal_text(values::remove_decimal_padding(one));
+  if (is_float(one)) return scratch = values::java_text(one);
+  if (!values::append_json(scratch, one)) return std::nullopt;
   return scratch;
 }
 
@@ -151,7 +151,7 @@ std::optional<std::string_view> bytes_of(const field& column, const value& one, 
   if (column.kind == type_kind::string) return text_of(one, scratch);
   std::string_view out = as_text(one.bytes());
   if (one.kind() == value_kind::string) {
-    auto decoded = column.kind == type_kind::uuid ? parse_uuid(out) : data::from_base64(out);
+    auto decoded = column.kind == type_kind::uuid ? parse_uuid(out) : values::from_base64(out);
     if (!decoded) return std::nullopt;
     out = scratch = *std::move(decoded);
   } else if (one.kind() != value_kind::bytes) {
@@ -187,8 +187,8 @@ bool changes_meaning(const field& column, const schema& type, const value& one) 
     return is_number_column ? is_padded_number(one.text()) : is_bytes_column && type && type.name().empty();
   }
   if (!is_whole_number(one) || is_time_column(column)) return false;
-  const data::logical_type logical = data::logical_type_of(type);
-  if (logical.kind == data::logical_kind::duration) return column.kind == type_kind::string;
+  const values::logical_type logical = values::logical_type_of(type);
+  if (logical.kind == values::logical_kind::duration) return column.kind == type_kind::string;
   // No time column holds nanoseconds, so a long may.
   return logical_column_kind(type) && (logical.fraction_digits != 9 || column.kind != type_kind::int64);
 }
@@ -202,7 +202,7 @@ bool is_number_without_unit(const field& column, const schema& type, const value
 value without_nanoseconds(const field& column, const schema& type, const value& one) {
   if (!is_time_column(column)) return one;
   if (one.kind() == value_kind::int64 && logical_column_kind(type) &&
-      data::logical_type_of(type).fraction_digits == 9) {
+      values::logical_type_of(type).fraction_digits == 9) {
     const std::int64_t number = one.integer();
     // The extremes stand for infinities.
     if (number < -INT64_MAX + 1000 || number == INT64_MAX) return one;
@@ -215,16 +215,16 @@ value without_nanoseconds(const field& column, const schema& type, const value& 
 }
 
 std::optional<type_kind> logical_column_kind(const schema& type) {
-  switch (data::logical_type_of(type).kind) {
-    case data::logical_kind::date:
+  switch (values::logical_type_of(type).kind) {
+    case values::logical_kind::date:
       return type_kind::date;
-    case data::logical_kind::time:
+    case values::logical_kind::time:
       return type_kind::time;
-    case data::logical_kind::local_timestamp:
+    case values::logical_kind::local_timestamp:
       return type_kind::timestamp;
-    case data::logical_kind::instant:
+    case values::logical_kind::instant:
       return type_kind::timestamptz;
-    case data::logical_kind::decimal:
+    case values::logical_kind::decimal:
       // No decimal of one scale holds all values of a VariableScaleDecimal.
       return type.type() == connect::schema_type::structure ? std::optional(type_kind::string) : std::nullopt;
     default:
@@ -269,8 +269,9 @@ bool append_if_native(std::string& to, const field& column, const schema& type, 
 }
 
 std::optional<scalar> to_scalar(const field& column, const schema& type, const value& one, std::string& scratch) {
-  if (one.kind() == value_kind::structure && data::logical_type_of(one.type()).kind == data::logical_kind::decimal) {
-    const auto number = data::read_decimal(one);
+  if (one.kind() == value_kind::structure &&
+      values::logical_type_of(one.type()).kind == values::logical_kind::decimal) {
+    const auto number = values::read_decimal(one);
     return number ? to_scalar(column, {}, *number, scratch) : std::nullopt;
   }
   if (changes_meaning(column, type, one)) return std::nullopt;

@@ -43,7 +43,7 @@ result<field> primitive_column(value_kind kind, std::int32_t scale) {
     case value_kind::timestamp:
       return field{.kind = type_kind::timestamptz};
     case value_kind::decimal:
-      if (scale == data::padded_decimal_scale) return field{.kind = type_kind::string};
+      if (scale == values::padded_decimal_scale) return field{.kind = type_kind::string};
       if (scale > decimal_precision_max) return bad_data("Iceberg has no decimal of scale " + std::to_string(scale));
       return field{.kind = type_kind::decimal, .precision = decimal_precision_max, .scale = std::max(scale, 0)};
     default:
@@ -65,20 +65,20 @@ class column_deriver {
   column_deriver(const schema_rules& rules, std::span<const std::int32_t> identifiers, const schema& row_type)
       : rules_(rules),
         identifiers_(identifiers),
-        scale_min_(data::has_inferred_scales(row_type) ? data::inferred_decimal_scale : 0) {}
+        scale_min_(values::has_inferred_scales(row_type) ? values::inferred_decimal_scale : 0) {}
 
   result<maybe_field> infer(const schema& given, const value& one, int depth) {
     if (depth > column_depth_max) return bad_data("The record is nested too deeply for a table");
     const schema& type = given ? given : one.type();
-    if (one.is_null() && (!type || rules_.defers_null_columns || type.parameter(data::unknown_type_parameter)))
+    if (one.is_null() && (!type || rules_.defers_null_columns || type.parameter(values::unknown_type_parameter)))
       return std::nullopt;
-    if (const auto named = logical_column_kind(type ? type : data::marked_time_type(one))) {
+    if (const auto named = logical_column_kind(type ? type : values::marked_time_type(one))) {
       return field{.kind = *named};
     }
     const value_kind kind = type ? kind_of_schema(type) : one.kind();
     if (!type && may_get_fractions(one)) return field{.kind = type_kind::float64};
-    if (!type && kind == value_kind::decimal && data::is_declared_number(one)) {
-      return primitive_column(kind, std::max(one.scale(), data::inferred_decimal_scale));
+    if (!type && kind == value_kind::decimal && values::is_declared_number(one)) {
+      return primitive_column(kind, std::max(one.scale(), values::inferred_decimal_scale));
     }
     if (kind < value_kind::array || kind > value_kind::structure) {
       return primitive_column(kind, std::max(type ? type.scale() : one.scale(), scale_min_));
@@ -120,9 +120,9 @@ class column_deriver {
  private:
   /// A number beyond 32 bits is mostly an id or a time, and its successors may be too large for a double.
   [[nodiscard]] bool may_get_fractions(const value& one) const {
-    if (!rules_.expects_fractions || one.kind() != value_kind::int64 || data::is_declared_number(one)) return false;
+    if (!rules_.expects_fractions || one.kind() != value_kind::int64 || values::is_declared_number(one)) return false;
     const auto is_own = [&](const std::string& name) { return is_same_name(name, name_, rules_.ignores_case); };
-    return std::in_range<std::int32_t>(one.integer()) && !data::is_id_name(name_) &&
+    return std::in_range<std::int32_t>(one.integer()) && !values::is_id_name(name_) &&
            std::ranges::none_of(rules_.id_names, is_own);
   }
 
@@ -168,7 +168,8 @@ class column_deriver {
     const members given(type, one);
     if (!given.is_valid()) return {};
     // The next MongoDB document may have decimals of other scales.
-    if (!type && one.kind() == value_kind::map && one.find("_id") != nullptr) scale_min_ = data::inferred_decimal_scale;
+    if (!type && one.kind() == value_kind::map && one.find("_id") != nullptr)
+      scale_min_ = values::inferred_decimal_scale;
     std::set<std::size_t> seen;
     for (std::size_t i = 0; i < given.size(); ++i) {
       if (const field* const child = find_child(column, given.name(i), rules_.ignores_case)) {

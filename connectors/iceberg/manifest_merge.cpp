@@ -98,8 +98,8 @@ void widen_summary(partition_summary& to, const partition_summary& by, type_kind
 
 result<std::optional<std::vector<partition_summary>>> merged_summaries(std::span<const merge_input> inputs) {
   const connect::settings header({}, inputs.back().contents.metadata);
-  MOLDAU_TRY_ASSIGN(const value schema_text, data::parse_json(header.text("schema")));
-  MOLDAU_TRY_ASSIGN(const value spec_fields, data::parse_json(header.text("partition-spec")));
+  MOLDAU_TRY_ASSIGN(const value schema_text, values::parse_json(header.text("schema")));
+  MOLDAU_TRY_ASSIGN(const value spec_fields, values::parse_json(header.text("partition-spec")));
   MOLDAU_TRY_ASSIGN(const table_schema columns, parse_schema(schema_text));
   MOLDAU_TRY_ASSIGN(const partition_spec spec, parse_spec(value::map({{"fields", spec_fields}}), columns.root));
   std::vector<partition_summary> out(spec.fields.size(), {.contains_nan = false});

@@ -18,7 +18,7 @@ std::string progress_json(const table_progress& of, value (*entry_of)(const sour
     }
     topics.emplace_back(topic, value::map(partitions));
   }
-  return data::to_json(value::map(topics));
+  return values::to_json(value::map(topics));
 }
 
 void add_position_details(source_position& to, std::span<const value> details) {
@@ -69,9 +69,9 @@ result<table_progress> read_progress(const value& from, const std::string& key) 
   if (from.find(key) == nullptr) return out;
   const std::string_view text = from[key].text();
   const auto damaged = [&] { return fatal("The stored offsets are damaged: " + std::string(text.substr(0, 200))); };
-  const auto json = data::parse_json(text);
+  const auto json = values::parse_json(text);
   if (!json || json->kind() != value_kind::map) return damaged();
-  const value details = data::parse_json(from[progress_details_key(key)].text()).value_or(value());
+  const value details = values::parse_json(from[progress_details_key(key)].text()).value_or(value());
   for (std::size_t i = 0; i < json->map_size(); ++i) {
     const std::string_view topic = json->map_key(i).text();
     const value& partitions = json->map_value(i);

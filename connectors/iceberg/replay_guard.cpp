@@ -13,7 +13,7 @@ namespace {
 void for_each_run(std::span<const connect::record> records, const auto& visit) {
   for (std::size_t first = 0, end = 0; first < records.size(); first = end) {
     while (end < records.size() && records[end].original_partition == records[first].original_partition &&
-           data::is_same_text(records[end].original_topic, records[first].original_topic)) {
+           values::is_same_text(records[end].original_topic, records[first].original_topic)) {
       ++end;
     }
     visit(records[first], records[end - 1]);

@@ -127,7 +127,7 @@ class rest_catalog final : public catalog {
   }
 
   static result<value> parse_response(const http_response& response) {
-    auto json = data::parse_json(response.body);
+    auto json = values::parse_json(response.body);
     if (json && json->kind() == value_kind::map) return json;
     return fatal("The catalog's response isn't a JSON object. Check iceberg.catalog.uri");
   }

@@ -64,7 +64,7 @@ std::string rest_session::without_secrets(std::string text) const {
 }
 
 error rest_session::explain(const std::string& action, const http_response& response) const {
-  const value body = data::parse_json(response.body).value_or(value());
+  const value body = values::parse_json(response.body).value_or(value());
   std::string message =
       "The catalog " + server_of(uri_) + " couldn't " + action + ": status " + std::to_string(response.status);
   for (const value& part : {body["error"], body["error_description"], body["error"]["message"]}) {
@@ -110,7 +110,7 @@ result<void> rest_session::fetch_token() {
     const error why = explain("be reached with a token of " + server_of(url), response);
     return why.retriable() ? std::unexpected(why) : fatal(why.message);
   }
-  const value granted = data::parse_json(response.body).value_or(value());
+  const value granted = values::parse_json(response.body).value_or(value());
   token_ = granted["access_token"].text();
   if (token_.empty()) return fatal("The response of " + server_of(url) + " has no access_token");
   renewal_time_.reset();

@@ -62,7 +62,7 @@ result<std::span<const std::string>> table_router::tables_of(const connect::reco
     if (options_.routes_by_topic) return tables_for(one.topic);
     return options_.tables;
   }
-  const value* const route = data::find_field(is_tombstone ? one.key : one.value, options_.route_field);
+  const value* const route = values::find_field(is_tombstone ? one.key : one.value, options_.route_field);
   const auto what = options_.upserts ? read_change(one, options_) : change();
   const bool is_delete_event = !is_tombstone && what && what->is_delete;
   const bool is_repeated_delete = options_.upserts && follows_its_delete(one, is_delete_event);
@@ -72,7 +72,7 @@ result<std::span<const std::string>> table_router::tables_of(const connect::reco
                       " is empty or has its default, as if the source hadn't logged it. Put the field into the "
                       "record's key, or use iceberg.tables.route-by-topic");
     }
-    return route->kind() == value_kind::string ? tables_for(route->text()) : tables_for(data::java_text(*route));
+    return route->kind() == value_kind::string ? tables_for(route->text()) : tables_for(values::java_text(*route));
   }
   if (is_tombstone && is_repeated_delete) return none;
   return bad_data(is_tombstone ? "A tombstone can't be routed, because its key has no field " + options_.route_field +
@@ -96,7 +96,7 @@ result<std::span<const std::string>> table_router::tables_for(std::string_view r
     }
   }
   for (const std::string& name : options_.tables) {
-    const auto matches = options_.of_table(name).route.value_or(data::java_pattern()).matches(route);
+    const auto matches = options_.of_table(name).route.value_or(values::java_pattern()).matches(route);
     if (!matches) return bad_data(matches.error().message);
     if (*matches) last_tables_.push_back(name);
   }

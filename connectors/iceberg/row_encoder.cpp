@@ -86,7 +86,7 @@ bool has_columns_in_order(const members& given, const std::vector<field>& column
   const std::size_t size = given.size();
   if (size != columns.size()) return false;
   for (std::size_t i = 0; i < size; ++i) {
-    if (!data::is_same_text(given.name(i), columns[i].name)) return false;
+    if (!values::is_same_text(given.name(i), columns[i].name)) return false;
   }
   return true;
 }

@@ -14,8 +14,8 @@ namespace {
 /// The JSON object in a text key, without JsonConverter's envelope; null for any other key.
 value object_in_text(const value& key) {
   if (key.kind() != value_kind::string || !connect::detail::trim(key.text()).starts_with('{')) return {};
-  const value parsed = data::parse_json(key.text()).value_or(value());
-  return data::is_envelope(parsed) && parsed["payload"].kind() == value_kind::map ? parsed["payload"] : parsed;
+  const value parsed = values::parse_json(key.text()).value_or(value());
+  return values::is_envelope(parsed) && parsed["payload"].kind() == value_kind::map ? parsed["payload"] : parsed;
 }
 
 /// In MongoDB, 7 and "7" are the ids of two documents, which one column would merge.
@@ -37,7 +37,7 @@ bool key_has_column(const connect::record& one, std::string_view name, const val
   }
   if (key.is_valid()) return false;
   const std::string_view text = one.key.text();
-  if (!text.starts_with("Struct{")) return data::java_text(one.key) == data::java_text(content);
+  if (!text.starts_with("Struct{")) return values::java_text(one.key) == values::java_text(content);
   return text.starts_with("Struct{" + std::string(name) + "=") || text.contains("," + std::string(name) + "=");
 }
 

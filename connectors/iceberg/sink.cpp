@@ -71,7 +71,7 @@ void sink_task::note_offsets(std::span<const connect::record> records) {
   const connect::record* last = nullptr;
   for (const connect::record& one : records) {
     if (last == nullptr || last->original_partition != one.original_partition ||
-        !data::is_same_text(last->original_topic, one.original_topic)) {
+        !values::is_same_text(last->original_topic, one.original_topic)) {
       const source_partition partition(one.original_topic, one.original_partition);
       const std::int64_t first = router_->restart_offset(partition, one.original_offset);
       auto& offset = unsafe_from_.try_emplace(partition, first).first->second;

@@ -91,7 +91,7 @@ std::size_t table_batch::held_bytes() const {
 }
 
 void table_batch::select_partition(const connect::record& one) {
-  if (source_.second != one.original_partition || !data::is_same_text(source_.first, one.original_topic)) {
+  if (source_.second != one.original_partition || !values::is_same_text(source_.first, one.original_topic)) {
     source_ = {one.original_topic, one.original_partition};
     const auto found = staged_.to.find(source_);
     position_ = found == staged_.to.end() ? nullptr : &found->second;

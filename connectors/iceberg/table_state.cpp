@@ -26,7 +26,7 @@ result<void> read_layout(const value& metadata, table_state& to) {
   }
   MOLDAU_TRY_ASSIGN(to.columns, parse_schema(columns));
   const std::string_view mapping = metadata["properties"]["schema.name-mapping.default"].text();
-  add_aliases(to.columns.root, data::parse_json(mapping).value_or(value()));
+  add_aliases(to.columns.root, values::parse_json(mapping).value_or(value()));
   value spec;
   for (const value& one : metadata["partition-specs"].items()) {
     to.spec_ids.insert(one["spec-id"].integer());

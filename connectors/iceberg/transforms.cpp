@@ -71,12 +71,12 @@ std::optional<scalar> partition_transform::apply(const field& source, const scal
   }
   const auto number = static_cast<std::int64_t>(one.integer);
   if (kind == transform_kind::hour) {
-    const std::int64_t hours = data::floor_div(number, us_per_hour);
+    const std::int64_t hours = values::floor_div(number, us_per_hour);
     return std::in_range<std::int32_t>(hours) ? std::optional(scalar{.integer = hours}) : std::nullopt;
   }
-  const std::int64_t days = source.kind == type_kind::date ? number : data::floor_div(number, sql::us_per_day);
+  const std::int64_t days = source.kind == type_kind::date ? number : values::floor_div(number, sql::us_per_day);
   if (kind == transform_kind::day) return scalar{.integer = days};
-  const data::civil_date date = data::to_civil(days);
+  const values::civil_date date = values::to_civil(days);
   const std::int64_t years = date.year - 1970;
   return scalar{.integer = kind == transform_kind::year ? years : years * 12 + date.month - 1};
 }

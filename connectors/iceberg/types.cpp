@@ -164,7 +164,7 @@ std::int32_t json_int(const value& number) {
 
 result<std::string> json_text(const value& json) {
   std::string out;
-  MOLDAU_TRY(data::append_json(out, json));
+  MOLDAU_TRY(values::append_json(out, json));
   return out;
 }
 

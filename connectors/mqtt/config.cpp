@@ -83,7 +83,7 @@ config_definition client_definition() {
 }
 
 result<std::shared_ptr<const security::tls::context>> load_tls(const connect::settings& with) {
-  rt_asio::posix_file_system files;
+  real_world::posix_file_system files;
   return security::tls::context::load(files,
                                       {.keystore_location = std::string(with.text(key_store_key)),
                                        .keystore_password = std::string(with.text("mqtt.ssl.key.store.password")),

@@ -8,9 +8,9 @@
 #include <string_view>
 #include <vector>
 
+#include "core/security/tls/context.hpp"
 #include "moldau/connect/connector.hpp"
 #include "packets.hpp"
-#include "core/security/tls/context.hpp"
 
 namespace moldau::connectors::mqtt {
 

@@ -144,7 +144,7 @@ std::unexpected<error> outage::note(const error& why, const client_options& opti
 }
 
 std::int64_t outage::backoff_ms() const {
-  return failures_ == 0 ? 0 : data::backoff_ms(100, failures_ - 1, 6400);
+  return failures_ == 0 ? 0 : values::backoff_ms(100, failures_ - 1, 6400);
 }
 
 }  // namespace moldau::connectors::mqtt

@@ -146,7 +146,7 @@ result<void> mqtt_sink_task::publish(const connect::record& one) {
   std::string_view payload = as_text(one.value.bytes());
   if (const connect::value_kind kind = one.value.kind();
       kind != connect::value_kind::null && kind != connect::value_kind::string && kind != connect::value_kind::bytes) {
-    if (const auto done = data::append_json(json, one.value); !done) return refuse(one, done.error().message);
+    if (const auto done = values::append_json(json, one.value); !done) return refuse(one, done.error().message);
     payload = json;
   }
   if (payload.size() + one.topic.size() + publish_overhead_bytes > body_bytes_max) {

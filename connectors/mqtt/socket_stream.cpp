@@ -78,7 +78,7 @@ result<void> socket_stream::connect_socket(const server_address& server) {
   const security::tls::handle<addrinfo, freeaddrinfo> addresses(found);
   int failure = 0;
   for (const addrinfo* at = found; at != nullptr; at = at->ai_next) {
-    socket_ = rt_asio::unique_fd(::socket(at->ai_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
+    socket_ = real_world::unique_fd(::socket(at->ai_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
     failure = socket_.get() >= 0 && ::connect(socket_.get(), at->ai_addr, at->ai_addrlen) == 0 ? 0 : errno;
     if (failure == EINPROGRESS) {
       MOLDAU_TRY_ASSIGN(const bool is_ready, wait(POLLOUT, clock::now() + options_.timeout));

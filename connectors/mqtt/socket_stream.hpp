@@ -47,7 +47,7 @@ class socket_stream {
 
   const client_options& options_;
   std::function<bool()> is_cancelled_;
-  rt_asio::unique_fd socket_;
+  real_world::unique_fd socket_;
   std::unique_ptr<ssl_st, free_tls> tls_;
 };
 

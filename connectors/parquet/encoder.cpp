@@ -64,7 +64,7 @@ result<column> column_of(std::string name, const schema& type, int depth);
 
 result<void> choose_decimal(column& to) {
   to.kind = value_kind::decimal;
-  if (to.type.scale() == data::padded_decimal_scale) {
+  if (to.type.scale() == values::padded_decimal_scale) {
     // No decimal of one scale holds all values of such a field.
     to.arrow_type = arrow::utf8();
     return {};
@@ -257,7 +257,7 @@ struct row_appender {
       case value_kind::decimal:
         if (in.arrow_type->id() == arrow::Type::STRING)
           return static_cast<arrow::BinaryBuilder&>(to).Append(
-              connect::decimal_text(data::remove_decimal_padding(one)));
+              connect::decimal_text(values::remove_decimal_padding(one)));
         if (in.precision > 38)
           return static_cast<arrow::Decimal256Builder&>(to).Append(*decimal_of<arrow::Decimal256>(one));
         return static_cast<arrow::Decimal128Builder&>(to).Append(*decimal_of<arrow::Decimal128>(one));

@@ -213,7 +213,7 @@ source_options aiven_source_keys::read(const connect::settings& with, mistakes& 
     options.decoding.is_gzip = is_choice(with, "file.compression.type", "gzip");
     options.decoding.record_bytes_max = static_cast<std::size_t>(with.integer("transformer.max.buffer.size"));
   }
-  auto pattern = data::java_pattern::compile(pattern_of_template(trimmed(with, "file.name.template")));
+  auto pattern = values::java_pattern::compile(pattern_of_template(trimmed(with, "file.name.template")));
   if (!pattern) out.push_back({"file.name.template", pattern.error().message});
   if (pattern) options.routes = {{options.topic, *std::move(pattern)}};
   refuse_in_use(with, unsupported_aiven_keys, out);

@@ -5,9 +5,9 @@
 #include <utility>
 
 #include "common/avro/avro_blocks.hpp"
+#include "core/schema/formats/avro_connect.hpp"
 #include "moldau/connect/connector.hpp"
 #include "moldau/schema/framing.hpp"
-#include "core/schema/formats/avro_connect.hpp"
 
 namespace moldau::connectors::s3 {
 namespace {

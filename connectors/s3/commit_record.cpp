@@ -15,7 +15,7 @@ namespace {
 constexpr std::int64_t commit_record_version = 1;
 
 std::optional<commit_record> parse_commit(std::string_view text) {
-  const auto parsed = data::parse_json(text);
+  const auto parsed = values::parse_json(text);
   if (!parsed || (*parsed)["version"].integer() != commit_record_version) return std::nullopt;
   const connect::value& all = *parsed;
   commit_record out{.generation = all["generation"].integer(),
@@ -54,15 +54,15 @@ std::string commit_record::to_json() const {
                                 {"last_offset", one.last_offset},
                                 {"record_count", one.record_count}}));
   }
-  return data::to_json(value::map({{"version", commit_record_version},
-                                   {"generation", generation},
-                                   {"first_offset", first_offset},
-                                   {"last_offset", last_offset},
-                                   {"last_timestamp_ms", last_timestamp_ms},
-                                   {"topic_id", topic_id},
-                                   {"first_time_ms", first_time_ms},
-                                   {"previous_key", previous_key},
-                                   {"uploads", value::array(items)}}));
+  return values::to_json(value::map({{"version", commit_record_version},
+                                     {"generation", generation},
+                                     {"first_offset", first_offset},
+                                     {"last_offset", last_offset},
+                                     {"last_timestamp_ms", last_timestamp_ms},
+                                     {"topic_id", topic_id},
+                                     {"first_time_ms", first_time_ms},
+                                     {"previous_key", previous_key},
+                                     {"uploads", value::array(items)}}));
 }
 
 result<stored_commit> load_commit(object_store& store, const std::string& key) {

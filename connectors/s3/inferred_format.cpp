@@ -23,7 +23,7 @@ constexpr std::int64_t exact_double_max = std::int64_t{1} << 53;
 
 /// Null if the number needs more than the column's 38 digits, or more of them after the point.
 connect::value to_column_decimal(const connect::value& number) {
-  const auto out = connect::parse_decimal(data::to_json(number), data::inferred_decimal_scale);
+  const auto out = connect::parse_decimal(values::to_json(number), values::inferred_decimal_scale);
   if (!out) return {};
   const auto is_digit = [](char one) { return one >= '0' && one <= '9'; };
   return std::ranges::count_if(connect::decimal_text(*out), is_digit) <= 38 ? *out : connect::value();
@@ -52,7 +52,7 @@ class inferred_type {
   }
   /// Call it after `add`, with the value from before it became JSON, in which a time is only text.
   void add_marked_times(const connect::value& one) {
-    if (const data::logical_kind kind = data::marked_kind(one); kind != data::logical_kind::none) {
+    if (const values::logical_kind kind = values::marked_kind(one); kind != values::logical_kind::none) {
       if (time_count_ == 0) time_kind_ = kind;
       if (kind == time_kind_) ++time_count_;
     }
@@ -67,8 +67,8 @@ class inferred_type {
     using enum connect::value_kind;
     if (is_mixed_) return;
     if (one.kind() == bytes) ++bytes_count_;
-    is_whole_ = is_whole_ || (one.kind() == int64 && (data::is_declared_number(one) || data::is_id_name(name)));
-    is_decimal_ = is_decimal_ || (one.kind() == decimal && data::is_declared_number(one));
+    is_whole_ = is_whole_ || (one.kind() == int64 && (values::is_declared_number(one) || values::is_id_name(name)));
+    is_decimal_ = is_decimal_ || (one.kind() == decimal && values::is_declared_number(one));
     for (std::size_t i = 0; i < one.map_size(); ++i) {
       child(one.map_key(i).text(), i).add_declared_types(one.map_value(i), one.map_key(i).text());
     }
@@ -96,17 +96,17 @@ class inferred_type {
     connect::schema_parts parts{.type = connect::schema_type::string, .is_optional = true};
     if (is_json_text()) return type_ = connect::schema(parts);
     if (is_decimal_) {
-      return type_ = connect::schema::decimal(data::inferred_decimal_scale)
+      return type_ = connect::schema::decimal(values::inferred_decimal_scale)
                          .parameter("connect.decimal.precision", "38")
                          .optional();
     }
     if (is_bytes()) parts.type = connect::schema_type::bytes;
-    if (is_time() && time_kind_ == data::logical_kind::date) return type_ = connect::schema::date().optional();
+    if (is_time() && time_kind_ == values::logical_kind::date) return type_ = connect::schema::date().optional();
     if (is_time()) {
       // The encoder in connectors/parquet reads these two.
       parts.type = connect::schema_type::int64;
       parts.parameters = {{"moldau.timestamp.digits", "6"},
-                          {"moldau.timestamp.zone", time_kind_ == data::logical_kind::instant ? "UTC" : ""}};
+                          {"moldau.timestamp.zone", time_kind_ == values::logical_kind::instant ? "UTC" : ""}};
     }
     if (kind_ == boolean) parts.type = connect::schema_type::boolean;
     if (kind_ == float64) parts.type = is_integer() ? connect::schema_type::int64 : connect::schema_type::float64;
@@ -126,14 +126,14 @@ class inferred_type {
   [[nodiscard]] connect::value convert(const connect::value& one) const {
     using enum connect::value_kind;
     if (one.is_null()) return one;
-    if (is_json_text()) return data::to_json(one);
+    if (is_json_text()) return values::to_json(one);
     if (is_time()) {
-      const std::int64_t us = data::count_marked_time(data::mark_time(time_kind_, one), 6).value();
-      if (time_kind_ != data::logical_kind::date) return us;
+      const std::int64_t us = values::count_marked_time(values::mark_time(time_kind_, one), 6).value();
+      if (time_kind_ != values::logical_kind::date) return us;
       return connect::value::date(static_cast<std::int32_t>(us / 86'400'000'000));
     }
     if (is_decimal_) return to_column_decimal(one);
-    if (is_bytes()) return connect::value::bytes(as_bytes(data::from_base64(one.text()).value()));
+    if (is_bytes()) return connect::value::bytes(as_bytes(values::from_base64(one.text()).value()));
     if (kind_ == float64 && !is_integer()) return one.number();
     if (kind_ != array && kind_ != map) return one;
     std::vector<connect::value> parts;
@@ -146,7 +146,7 @@ class inferred_type {
  private:
   static bool may_hold_times(const connect::value& one) {
     return one.kind() == connect::value_kind::map || one.kind() == connect::value_kind::array ||
-           data::marked_kind(one) != data::logical_kind::none;
+           values::marked_kind(one) != values::logical_kind::none;
   }
   [[nodiscard]] bool is_time() const { return time_count_ > 0 && time_count_ == text_count_; }
   [[nodiscard]] bool is_bytes() const { return bytes_count_ > 0 && bytes_count_ == text_count_; }
@@ -173,7 +173,7 @@ class inferred_type {
   /// The texts, and those of them that are times of the first one's kind.
   std::size_t text_count_ = 0;
   std::size_t time_count_ = 0;
-  data::logical_kind time_kind_ = data::logical_kind::none;
+  values::logical_kind time_kind_ = values::logical_kind::none;
   std::vector<inferred_type> children_;
   connect::schema type_;
 };
@@ -184,7 +184,7 @@ class inferring_encoder final : public object_encoder {
       : typed_(std::move(typed)), keeps_types_(keeps_types) {}
 
   result<void> add(const connect::value& one, std::string_view prepared, std::string& /*out*/) override {
-    MOLDAU_TRY_ASSIGN(const connect::value row, data::parse_json(prepared));
+    MOLDAU_TRY_ASSIGN(const connect::value row, values::parse_json(prepared));
     row_type_.add(row);
     row_type_.add_marked_times(one);
     if (keeps_types_) row_type_.add_declared_types(one, "");
@@ -198,12 +198,12 @@ class inferring_encoder final : public object_encoder {
   result<void> flush(std::string& /*out*/) override { return {}; }
   result<void> finish(std::string& out) override {
     if (row_type_.has_decimals()) {
-      for (const std::string& row : rows_) row_type_.check_decimals(data::parse_json(row).value());
+      for (const std::string& row : rows_) row_type_.check_decimals(values::parse_json(row).value());
     }
     const connect::schema& type = row_type_.make_schema();
     MOLDAU_TRY_ASSIGN(const auto encoder, typed_->open(type));
     for (std::string prepared; !rows_.empty(); rows_.pop_front()) {
-      MOLDAU_TRY_ASSIGN(const connect::value parsed, data::parse_json(rows_.front()));
+      MOLDAU_TRY_ASSIGN(const connect::value parsed, values::parse_json(rows_.front()));
       const connect::value row = row_type_.convert(parsed);
       MOLDAU_TRY(typed_->prepare(type, row, prepared));
       MOLDAU_TRY(encoder->add(row, prepared, out));
@@ -229,7 +229,7 @@ class inferring_format final : public object_format {
   result<void> prepare(const connect::schema& type, const connect::value& one, std::string& prepared) override {
     if (type) return typed_->prepare(type, one, prepared);
     prepared.clear();
-    MOLDAU_TRY(data::append_json(prepared, one, {.depth_max = inferred_depth_max}));
+    MOLDAU_TRY(values::append_json(prepared, one, {.depth_max = inferred_depth_max}));
     if (prepared.starts_with("{\"")) return {};
     return connect::bad_data("The value has no schema and is no JSON object with fields, so it has no columns");
   }

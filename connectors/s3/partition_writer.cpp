@@ -11,9 +11,10 @@ namespace moldau::connectors::s3 {
 namespace {
 
 /// The next multiple of `interval_ms` after the local midnight, or the next midnight.
-std::int64_t next_scheduled_ms(std::int64_t now_ms, std::int64_t interval_ms, const data::time_zone& zone) {
-  const std::int64_t since_midnight = data::floor_mod(now_ms + zone.offset_s(now_ms * 1000) * 1000, data::ms_per_day);
-  return now_ms - since_midnight + std::min((since_midnight / interval_ms + 1) * interval_ms, data::ms_per_day);
+std::int64_t next_scheduled_ms(std::int64_t now_ms, std::int64_t interval_ms, const values::time_zone& zone) {
+  const std::int64_t since_midnight =
+      values::floor_mod(now_ms + zone.offset_s(now_ms * 1000) * 1000, values::ms_per_day);
+  return now_ms - since_midnight + std::min((since_midnight / interval_ms + 1) * interval_ms, values::ms_per_day);
 }
 
 std::optional<std::int64_t> batch_deadline_ms(const sink_options& options, std::int64_t now_ms) {

@@ -20,17 +20,17 @@ constexpr std::int64_t path_time_max_ms = 253'402'300'799'999;
 std::optional<std::int64_t> time_in(const connect::schema& type, const connect::value& field) {
   using enum connect::value_kind;
   if (is_calendar_type(type) && !field.is_null()) {
-    auto time = data::read_time(data::logical_type_of(type), field);
+    auto time = values::read_time(values::logical_type_of(type), field);
     if (!time) return std::nullopt;
     time->nanoseconds -= time->nanoseconds % 1'000'000;
     return time->count(3);
   }
   // The worker describes Debezium's timestamps in this way for Parquet.
   if (const auto digits = type ? type.parameter("moldau.timestamp.digits") : std::nullopt; digits && !field.is_null()) {
-    return data::floor_div(field.integer(), digits == "3" ? 1 : digits == "6" ? 1000 : 1'000'000);
+    return values::floor_div(field.integer(), digits == "3" ? 1 : digits == "6" ? 1000 : 1'000'000);
   }
   if (field.kind() == int32 || field.kind() == int64 || field.kind() == timestamp) return field.integer();
-  if (field.kind() == date) return field.integer() * data::ms_per_day;
+  if (field.kind() == date) return field.integer() * values::ms_per_day;
   if (const auto number = connect::detail::parse<std::int64_t>(field.text())) return number;
   return parse_iso_time(field.text());
 }
@@ -38,8 +38,8 @@ std::optional<std::int64_t> time_in(const connect::schema& type, const connect::
 result<std::string> folder_text(const connect::value* field, const std::string& name) {
   using enum connect::value_kind;
   if (field == nullptr) return connect::bad_data("The record has no field " + name + " (partition.field.name)");
-  if (field->kind() <= int64) return data::java_text(*field);
-  if (field->kind() == date) return std::string(data::to_readable(connect::schema::date(), *field).text());
+  if (field->kind() <= int64) return values::java_text(*field);
+  if (field->kind() == date) return std::string(values::to_readable(connect::schema::date(), *field).text());
   if (field->kind() == string && connect::is_utf8(field->text())) return escape_folder(field->text());
   return connect::bad_data("The field " + name +
                            " (partition.field.name) isn't text, a whole number, a date or a boolean");
@@ -87,7 +87,7 @@ partitioner partitioner::read(const connect::settings& with, mistakes& out) {
   made.time_field_ = trimmed(with, "timestamp.field");
 
   if (const std::string zone = trimmed(with, "timezone"); !zone.empty()) {
-    const auto found = data::time_zone::find(zone);
+    const auto found = values::time_zone::find(zone);
     if (found) made.zone_ = *found;
     if (!found) refuse(out, "timezone", "is unknown: " + found.error().message);
   } else if (made.is_time_based() || with.integer("rotate.schedule.interval.ms") > 0) {
@@ -103,7 +103,7 @@ void partitioner::read_times(const connect::settings& with, const std::string& n
     const bool is_hourly = name == "HourlyPartitioner";
     format = "'year='YYYY'" + delimiter_ + "month='MM'" + delimiter_ + "day='dd";
     if (is_hourly) format += "'" + delimiter_ + "hour='HH";
-    duration_ms_ = is_hourly ? 3'600'000 : data::ms_per_day;
+    duration_ms_ = is_hourly ? 3'600'000 : values::ms_per_day;
   }
   if (duration_ms_ <= 0) refuse(out, "partition.duration.ms", "must be positive for TimeBasedPartitioner");
   while (format.ends_with('/')) format.pop_back();
@@ -125,8 +125,8 @@ result<std::int64_t> partitioner::time_of(const connect::record& one, std::int64
   if (clock_ == clock::wall) return now_ms;
   std::optional<std::int64_t> time_ms = one.timestamp_ms;
   if (clock_ == clock::field) {
-    const connect::value* const field = data::find_field(one.value, time_field_);
-    time_ms = field == nullptr ? std::nullopt : time_in(data::find_field_type(one.value_schema, time_field_), *field);
+    const connect::value* const field = values::find_field(one.value, time_field_);
+    time_ms = field == nullptr ? std::nullopt : time_in(values::find_field_type(one.value_schema, time_field_), *field);
     if (!time_ms) {
       return connect::bad_data("The field " + time_field_ +
                                " (timestamp.field) is missing, or is neither milliseconds nor an ISO 8601 time");
@@ -141,9 +141,9 @@ result<std::int64_t> partitioner::time_of(const connect::record& one, std::int64
 }
 
 std::string partitioner::describe_unlikely_time(const connect::record& one, std::int64_t time_ms) const {
-  std::string out = clock_ == clock::field ? data::describe_unlikely_time(time_ms, 1'000'000, time_field_) : "";
-  if (out.empty() || is_calendar_type(data::find_field_type(one.value_schema, time_field_))) return {};
-  const connect::value* const field = data::find_field(one.value, time_field_);
+  std::string out = clock_ == clock::field ? values::describe_unlikely_time(time_ms, 1'000'000, time_field_) : "";
+  if (out.empty() || is_calendar_type(values::find_field_type(one.value_schema, time_field_))) return {};
+  const connect::value* const field = values::find_field(one.value, time_field_);
   return field == nullptr || parse_iso_time(field->text()) ? "" : out;
 }
 
@@ -166,13 +166,13 @@ result<void> partitioner::append_folder(std::string& to, const connect::record& 
     to.append("partition=").append(std::to_string(one.original_partition));
   } else if (kind_ == kind::field) {
     for (const std::string& name : fields_) {
-      MOLDAU_TRY_ASSIGN(const std::string text, folder_text(data::find_field(one.value, name), name));
+      MOLDAU_TRY_ASSIGN(const std::string text, folder_text(values::find_field(one.value, name), name));
       if (&name != fields_.data()) to += delimiter_;
       to.append(name).append("=").append(text);
     }
   } else {
     const std::int64_t local_ms = time_ms + zone_.offset_s(time_ms * 1000) * 1000;
-    const std::int64_t period_ms = local_ms - data::floor_mod(local_ms, duration_ms_);
+    const std::int64_t period_ms = local_ms - values::floor_mod(local_ms, duration_ms_);
     if (period_ms_ != period_ms) period_folder_ = pattern_.format(period_ms);
     period_ms_ = period_ms;
     to += period_folder_;

@@ -22,7 +22,7 @@ class partitioner {
 
   [[nodiscard]] bool is_time_based() const { return kind_ == kind::time; }
   [[nodiscard]] bool uses_wall_clock() const { return clock_ == clock::wall; }
-  [[nodiscard]] const data::time_zone& zone() const { return zone_; }
+  [[nodiscard]] const values::time_zone& zone() const { return zone_; }
 
   /// The time that `timestamp.extractor` asks for. Errors: `bad_data`.
   [[nodiscard]] result<std::int64_t> time_of(const connect::record& one, std::int64_t now_ms) const;
@@ -44,7 +44,7 @@ class partitioner {
   std::string delimiter_;
   std::vector<std::string> fields_;
   std::string time_field_;
-  data::time_zone zone_;
+  values::time_zone zone_;
   joda_pattern pattern_;
   std::int64_t duration_ms_ = 1;
   /// The last period's start in local time, and its folder.

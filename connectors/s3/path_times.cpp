@@ -13,21 +13,21 @@ constexpr std::string_view english_months[] = {"January", "February", "March",  
                                                "July",    "August",   "September", "October", "November", "December"};
 
 std::int64_t joda_field(char letter, std::int64_t local_ms) {
-  const std::int64_t days = data::floor_div(local_ms, data::ms_per_day);
-  const std::int64_t seconds = data::floor_mod(local_ms, data::ms_per_day) / 1000;
-  const data::civil_date date = data::to_civil(days);
-  const std::int64_t days_since_monday = (data::weekday_of(days) + 6) % 7;
+  const std::int64_t days = values::floor_div(local_ms, values::ms_per_day);
+  const std::int64_t seconds = values::floor_mod(local_ms, values::ms_per_day) / 1000;
+  const values::civil_date date = values::to_civil(days);
+  const std::int64_t days_since_monday = (values::weekday_of(days) + 6) % 7;
   // An ISO week belongs to the year of its Thursday.
   const std::int64_t thursday = days - days_since_monday + 3;
   switch (letter) {
     case 'x':
-      return data::to_civil(thursday).year;
+      return values::to_civil(thursday).year;
     case 'w':
-      return (thursday - data::to_days(data::to_civil(thursday).year, 1, 1)) / 7 + 1;
+      return (thursday - values::to_days(values::to_civil(thursday).year, 1, 1)) / 7 + 1;
     case 'M':
       return date.month;
     case 'D':
-      return days - data::to_days(date.year, 1, 1) + 1;
+      return days - values::to_days(date.year, 1, 1) + 1;
     case 'd':
       return date.day;
     case 'e':
@@ -105,7 +105,7 @@ std::string joda_pattern::format(std::int64_t local_ms) const {
       out += english_months[number - 1].substr(0, one.count == 3 ? 3 : std::string_view::npos);
     } else {
       const bool is_short_year = one.count == 2 && std::string_view("yYx").contains(one.letter);
-      out += zero_padded(is_short_year ? data::floor_mod(number, 100) : number, one.count);
+      out += zero_padded(is_short_year ? values::floor_mod(number, 100) : number, one.count);
     }
   }
   return out;

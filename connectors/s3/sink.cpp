@@ -11,7 +11,7 @@ namespace moldau::connectors::s3 {
 connect::sink_declaration declare_sink(const connect::settings& given) {
   using namespace connect;  // NOLINT(google-build-using-namespace)
   const std::string_view format = connect::detail::trim(given.text("format.class"));
-  const bool marks_deletions = given.flag(data::opt_in::typed_values) && !given.has("behavior.on.null.values");
+  const bool marks_deletions = given.flag(values::opt_in::typed_values) && !given.has("behavior.on.null.values");
   const deletion_form typed_deletions = marks_deletions ? deletion_form::marked_row : deletion_form::tombstone;
   if (format.ends_with("ParquetFormat") || is_choice(given, "format.output.type", "parquet")) {
     return {.rows = row_need::preferred,
@@ -23,7 +23,7 @@ connect::sink_declaration declare_sink(const connect::settings& given) {
             .allows_preview = true};
   }
   const bool is_avro = format.ends_with("AvroFormat") || is_choice(given, "format.output.type", "avro");
-  if (is_avro && given.flag(data::opt_in::typed_values)) {
+  if (is_avro && given.flag(values::opt_in::typed_values)) {
     return {.style = value_style::parquet,
             .deletions = typed_deletions,
             .needs_decimal_scale = true,

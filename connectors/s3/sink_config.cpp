@@ -41,7 +41,7 @@ void read_parquet(const connect::settings& with, const std::string& key, record_
   const std::string codec = lower_case(trimmed(with, "parquet.codec"));
   auto format = (*library)->make_format(codec);
   if (!format) return out.push_back({"parquet.codec", format.error().message});
-  to.format = with_inferred_schemas(*std::move(format), with.flag(data::opt_in::typed_values));
+  to.format = with_inferred_schemas(*std::move(format), with.flag(values::opt_in::typed_values));
   to.extension += (codec == "none"     ? ""
                    : codec == "gzip"   ? ".gz"
                    : codec == "brotli" ? ".br"
@@ -62,7 +62,7 @@ void read_avro(const connect::settings& with, record_stream& to, mistakes& out) 
                                 .holds_tombstones = to.content == record_stream::part::values &&
                                                     is_choice(with, "behavior.on.null.values", "keep")});
   // Keys, headers and kept tombstones needn't be objects.
-  if (with.flag(data::opt_in::typed_values) && to.content == record_stream::part::values &&
+  if (with.flag(values::opt_in::typed_values) && to.content == record_stream::part::values &&
       !is_choice(with, "behavior.on.null.values", "keep")) {
     to.format = with_inferred_schemas(std::move(to.format), true);
   }

@@ -60,7 +60,7 @@ void read_routes(const connect::settings& with, source_options& to, mistakes& ou
     const std::size_t colon = route.find(':');
     if (colon == 0 || colon == std::string::npos)
       return refuse(out, "topic.regex.list", "must be like orders:.*\\.json");
-    auto pattern = data::java_pattern::compile(route.substr(colon + 1));
+    auto pattern = values::java_pattern::compile(route.substr(colon + 1));
     if (!pattern) return out.push_back({"topic.regex.list", pattern.error().message});
     to.routes.emplace_back(route.substr(0, colon), *std::move(pattern));
   }

@@ -39,7 +39,7 @@ struct source_options {
   /// Overrides other ways to find the topic.
   std::string topic;
   /// The first pattern that matches an object's key gives its topic. If there are any, other objects aren't read.
-  std::vector<std::pair<std::string, data::java_pattern>> routes;
+  std::vector<std::pair<std::string, values::java_pattern>> routes;
   bool has_object_as_key = false;
   decoder_options decoding;
   bool skips_bad_records = false;

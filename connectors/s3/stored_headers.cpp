@@ -34,7 +34,7 @@ constexpr header_type header_types[] = {{"bytes", value_kind::bytes},     {"int8
 /// Parses the number's text, because a float32 that went through a float64 could be rounded twice.
 template <typename Number>
 bool read_number(const value& stored, Number& to) {
-  const auto number = connect::detail::parse<Number>(data::java_text(stored));
+  const auto number = connect::detail::parse<Number>(values::java_text(stored));
   if (number) to = *number;
   return number.has_value();
 }
@@ -73,7 +73,7 @@ std::optional<connect::header> typed_header(value_kind kind, const value& item) 
       return connect::header{"", schema::timestamp(), value::timestamp(large)};
     case value_kind::decimal: {
       if (!read_number(item["scale"], small)) return std::nullopt;
-      const auto number = connect::parse_decimal(data::java_text(stored), small);
+      const auto number = connect::parse_decimal(values::java_text(stored), small);
       if (!number) return std::nullopt;
       return connect::header{"", schema::decimal(small), *number};
     }
@@ -92,7 +92,7 @@ result<connect::header> from_stored_header(const value& item, bool is_text_base6
   if (type.empty() && is_text_base64 && item["value"].kind() == value_kind::string) type = "bytes";
   if (type.empty()) return connect::header{.name = name, .value = item["value"]};
   if (type == "json") {
-    MOLDAU_TRY_ASSIGN(value parsed, data::parse_record_json(item["value"].text()));
+    MOLDAU_TRY_ASSIGN(value parsed, values::parse_record_json(item["value"].text()));
     return connect::header{.name = name, .value = std::move(parsed)};
   }
   const auto* const known = std::ranges::find(header_types, type, &header_type::name);
@@ -134,7 +134,7 @@ result<value> to_text_headers(std::span<const connect::header> headers) {
     value type = one["type"];
     if (!text.is_null() && text.kind() != value_kind::string) {
       std::string json;
-      MOLDAU_TRY(data::append_json(json, text, {.has_entries_as_pairs = true}));
+      MOLDAU_TRY(values::append_json(json, text, {.has_entries_as_pairs = true}));
       // Bytes, NaN and the infinities are JSON strings without escapes.
       text = json.starts_with('"') ? json.substr(1, json.size() - 2) : json;
       if (type.is_null()) type = "json";
@@ -155,7 +155,7 @@ result<std::vector<connect::header>> from_stored_headers(const value& stored, bo
 }
 
 result<value> bytes_from_json(const value& text) {
-  const auto bytes = text.kind() == value_kind::string ? data::from_base64(text.text()) : std::nullopt;
+  const auto bytes = text.kind() == value_kind::string ? values::from_base64(text.text()) : std::nullopt;
   if (!bytes) return connect::bad_data("it isn't base64");
   return value::bytes(as_bytes(*bytes));
 }

@@ -27,7 +27,7 @@ line_splitter::remainder remainder_of(const object_bytes& bytes) {
 }
 
 decoded_record decode_json(std::string_view text) {
-  auto parsed = data::parse_record_json(text);
+  auto parsed = values::parse_record_json(text);
   if (!parsed) return {.problem = "it isn't JSON: " + parsed.error().message};
   return {.content = *std::move(parsed)};
 }
@@ -114,7 +114,7 @@ class document_decoder final : public object_decoder {
   }
 
   result<std::size_t> find_end() {
-    data::json_nesting nesting;
+    values::json_nesting nesting;
     for (std::size_t at = 0;; ++at) {
       if (at > record_bytes_max_) return connect::bad_data("a JSON document is longer than record.max.bytes");
       while (at >= bytes_.unread().size() && !bytes_.is_complete()) MOLDAU_TRY(bytes_.read_more());
@@ -182,7 +182,7 @@ class bytes_decoder final : public object_decoder {
     bytes_.consume(piece.size() + (end == std::string_view::npos ? 0 : options_.separator.size()));
     if (!options_.uses_base64) return decoded_record{connect::schema::bytes(), connect::value::bytes(as_bytes(piece))};
     if (piece == base64_tombstone) return decoded_record{};
-    const auto decoded = data::from_base64(piece);
+    const auto decoded = values::from_base64(piece);
     if (!decoded) return decoded_record{.problem = "it isn't base64"};
     return decoded_record{connect::schema::bytes(), connect::value::bytes(as_bytes(*decoded))};
   }
@@ -200,7 +200,7 @@ std::string_view without_utf8_mark(std::string_view head) {
 /// True for `{"a":1}{"a":2}`, which Amazon Data Firehose writes.
 bool has_concatenated_objects(std::string_view line) {
   if (!line.starts_with('{')) return false;
-  const std::size_t end = data::enclosed_json_length(line);
+  const std::size_t end = values::enclosed_json_length(line);
   return line[end - 1] == '}' && connect::detail::trim(line.substr(end)).starts_with('{');
 }
 

@@ -113,9 +113,9 @@ class json_format final : public text_format {
       encodes_decimals_ = !has_numeric_decimals_ && has_decimals(type);
     }
     prepared.clear();
-    constexpr data::json_style style{.has_entries_as_pairs = true};
-    MOLDAU_TRY(encodes_decimals_ ? data::append_json(prepared, with_decimal_bytes(one), style)
-                                 : data::append_json(prepared, one, style));
+    constexpr values::json_style style{.has_entries_as_pairs = true};
+    MOLDAU_TRY(encodes_decimals_ ? values::append_json(prepared, with_decimal_bytes(one), style)
+                                 : values::append_json(prepared, one, style));
     prepared.push_back('\n');
     return {};
   }
@@ -144,7 +144,7 @@ class bytes_format final : public text_format {
                                              : "ByteArrayFormat writes only bytes and text: use ByteArrayConverter");
     }
     prepared.clear();
-    if (uses_base64_) data::append_base64(prepared, one.bytes());
+    if (uses_base64_) values::append_base64(prepared, one.bytes());
     if (!uses_base64_) prepared += as_text(one.bytes());
     prepared += separator_;
     return {};

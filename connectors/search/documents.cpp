@@ -39,10 +39,10 @@ result<value> key_for_id(const record& one, const search_options& options) {
   if (!options.keeps_types || one.key.is_null() || has_integer_kind(one.key) || one.key.kind() == value_kind::string) {
     return one.key;
   }
-  value readable = data::to_readable(one.key_schema ? one.key_schema : one.key.type(), one.key);
+  value readable = values::to_readable(one.key_schema ? one.key_schema : one.key.type(), one.key);
   if (readable.kind() == value_kind::string) return readable;
   std::string json;
-  MOLDAU_TRY(data::append_json(json, readable));
+  MOLDAU_TRY(values::append_json(json, readable));
   return value(json);
 }
 
@@ -94,11 +94,11 @@ bool looks_like_year(const value& one) {
 value to_date_format(const schema& type, const value& one, std::string_view format) {
   if (looks_like_year(one)) {
     if (!format.empty()) return one;
-    return data::to_readable(one.kind() == value_kind::date ? schema::date() : schema::timestamp(), one);
+    return values::to_readable(one.kind() == value_kind::date ? schema::date() : schema::timestamp(), one);
   }
   const bool needs_ms = format.contains("epoch_millis") && !format.contains("date_optional_time");
   if (needs_ms && is_calendar_type(type) && one.kind() != value_kind::string) {
-    const auto time = data::read_time(data::logical_type_of(type), one);
+    const auto time = values::read_time(values::logical_type_of(type), one);
     if (const auto ms = time ? time->count(3) : std::nullopt) return *ms;
     if (const auto ns = time ? time->count(9) : std::nullopt; ns && (*ns / 1'000'000) != 0) {
       std::string digits = std::to_string(*ns);
@@ -141,7 +141,7 @@ bool is_text_field(std::string_view field_type) {
 
 value to_typed_decimal(const schema& type, const value& one, const value& mapping) {
   if (!mapping["properties"].is_null()) return one;
-  value number = data::to_readable(type, one);
+  value number = values::to_readable(type, one);
   // The cluster would map a first whole number as `long`, and then cut the fractions of later ones.
   const bool may_have_fraction = type.name() != decimal_name || type.scale() > 0;
   if (!mapping.is_null() || !may_have_fraction || number.kind() != value_kind::decimal || number.scale() > 0) {
@@ -154,25 +154,25 @@ value to_typed_decimal(const schema& type, const value& one, const value& mappin
 value to_typed_time(const schema& type, const value& one, const value& mapping) {
   const std::string_view field_type = mapping["type"].text();
   const std::string_view format = mapping["format"].text();
-  if (mapping.is_null() || is_text_field(field_type)) return data::to_readable(type, one);
+  if (mapping.is_null() || is_text_field(field_type)) return values::to_readable(type, one);
   if (!field_type.starts_with("date") || !is_calendar_type(type) || format.contains("micros")) return one;
   const bool reads_text = format.empty() || format.contains("date_optional_time");
-  return reads_text ? data::to_readable(type, one) : to_date_format(type, one, format);
+  return reads_text ? values::to_readable(type, one) : to_date_format(type, one, format);
 }
 
 /// Gives dates, times and decimals a form that needs no schema. Nothing if the value has none of them.
 std::optional<value> with_types(const schema& given, const value& one, const value& mapping, const value& templates) {
   if (one.is_null()) return std::nullopt;
   const schema type = type_or_own(given, one);
-  using enum data::logical_kind;
-  const data::logical_kind kind = data::logical_type_of(type).kind;
+  using enum values::logical_kind;
+  const values::logical_kind kind = values::logical_type_of(type).kind;
   if (kind == json || kind == uuid) return std::nullopt;
   if (kind == decimal) return to_typed_decimal(type, one, mapping);
   if (kind != none) return to_typed_time(type, one, mapping);
 
   const auto convert_field = [&](std::string_view name, const schema& part, const value& item) -> std::optional<value> {
     const bool is_plain =
-        item.items().empty() && item.map_size() == 0 && data::logical_type_of(type_or_own(part, item)).kind == none;
+        item.items().empty() && item.map_size() == 0 && values::logical_type_of(type_or_own(part, item)).kind == none;
     if (is_plain) return std::nullopt;
     return with_types(part, item, field_mapping(mapping, std::string(name), templates), templates);
   };
@@ -205,31 +205,32 @@ result<void> add_time(std::string& document, const record& one, const search_opt
   const auto& names = options.timestamp_fields;
   const auto name = std::ranges::find_if(names, [&](const std::string& each) { return !one.value[each].is_null(); });
   const std::string_view field = name == names.end() ? "@timestamp" : std::string_view(*name);
-  if (data::logical_type_of(data::find_field_type(one.value.type(), field)).kind == data::logical_kind::none &&
+  if (values::logical_type_of(values::find_field_type(one.value.type(), field)).kind == values::logical_kind::none &&
       has_integer_kind(one.value[field])) {
-    item.unlikely_time = data::describe_unlikely_time(one.value[field].integer(), 1'000'000, field);
+    item.unlikely_time = values::describe_unlikely_time(one.value[field].integer(), 1'000'000, field);
   }
   if (one.value.find("@timestamp") != nullptr && name == names.end()) return {};
   const value time = name == names.end()
                          ? value(one.timestamp_ms.value_or(0))
-                         : to_text_or_ms(data::find_field_type(one.value.type(), *name), one.value[*name]);
+                         : to_text_or_ms(values::find_field_type(one.value.type(), *name), one.value[*name]);
   std::string member = "\"@timestamp\":";
-  MOLDAU_TRY(data::append_json(member, time, {.has_dates_in_ms = true}));
+  MOLDAU_TRY(values::append_json(member, time, {.has_dates_in_ms = true}));
   if (one.value.find("@timestamp") == nullptr) {
     document.insert(1, member + (document == "{}" ? "" : ","));
     return {};
   }
   // The parser keeps the last of two members with one name.
-  MOLDAU_TRY_ASSIGN(const value replaced, data::parse_record_json(document.insert(document.size() - 1, "," + member)));
-  document = data::to_json(replaced);
+  MOLDAU_TRY_ASSIGN(const value replaced,
+                    values::parse_record_json(document.insert(document.size() - 1, "," + member)));
+  document = values::to_json(replaced);
   return {};
 }
 
 void append_mapping(std::string& to, const schema& type, bool keeps_types) {
   const std::string_view name = type.name();
   const auto simple = [&](const std::string& kind) { to += R"({"type":")" + kind + "\"}"; };
-  using enum data::logical_kind;
-  const data::logical_kind logical = keeps_types ? data::logical_type_of(type).kind : none;
+  using enum values::logical_kind;
+  const values::logical_kind logical = keeps_types ? values::logical_type_of(type).kind : none;
   if (logical == decimal) {
     // The keyword finds a number with more digits than a double has.
     to += R"({"type":"double","fields":{"keyword":{"type":"keyword","ignore_above":256}}})";
@@ -260,7 +261,7 @@ void append_mapping(std::string& to, const schema& type, bool keeps_types) {
   to += "{\"properties\":{";
   for (std::size_t i = 0; i < type.field_count(); ++i) {
     if (i > 0) to += ',';
-    data::append_json_string(to, type.field_name(i));
+    values::append_json_string(to, type.field_name(i));
     to += ':';
     append_mapping(to, type.field_type(i), keeps_types);
   }
@@ -304,11 +305,11 @@ result<bulk_item> item_for(const record& one, const search_options& options, con
   const char* const operation = is_delete ? "delete" : is_stream ? "create" : options.upserts ? "update" : "index";
   std::string& to = out.lines;
   to = "{\"" + std::string(operation) + "\":{\"_index\":";
-  data::append_json_string(to, out.index);
+  values::append_json_string(to, out.index);
   if (!options.has_generated_ids || is_delete || options.upserts) {
     MOLDAU_TRY_ASSIGN(out.id, id_for(one, options, layout.ids));
     to += ",\"_id\":";
-    data::append_json_string(to, out.id);
+    values::append_json_string(to, out.id);
     out.has_offset_in_id = ignores_keys_of(one.topic, options);
     // Merged documents have the cluster's own versions, which an offset can't be compared with.
     if (options.has_versions && !out.has_offset_in_id && !is_stream && !options.upserts) {
@@ -331,7 +332,8 @@ result<bulk_item> item_for(const record& one, const search_options& options, con
   const value row = options.keeps_types
                         ? with_types(one.value_schema, one.value, layout.mapping, templates).value_or(one.value)
                         : with_dates(one.value_schema, one.value, layout.mapping, templates);
-  MOLDAU_TRY(data::append_json(document, row, {.has_dates_in_ms = true, .has_compact_maps = options.has_compact_maps}));
+  MOLDAU_TRY(
+      values::append_json(document, row, {.has_dates_in_ms = true, .has_compact_maps = options.has_compact_maps}));
   if (!document.starts_with('{'))
     return bad_data("The value is a map that isn't written as an object, and so no document");
   if (is_stream) MOLDAU_TRY(add_time(document, one, options, out));

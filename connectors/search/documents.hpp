@@ -17,7 +17,7 @@ struct bulk_item {
   std::string lines;
   bool has_version = false;
   bool has_offset_in_id = false;
-  /// From `data::describe_unlikely_time`, for the time of a data stream.
+  /// From `values::describe_unlikely_time`, for the time of a data stream.
   std::string unlikely_time = {};
 };
 

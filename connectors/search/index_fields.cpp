@@ -25,7 +25,7 @@ using connect::schema;
 using connect::schema_type;
 using connect::value;
 using connect::value_kind;
-using data::logical_kind;
+using values::logical_kind;
 using field_path = std::vector<std::string_view>;
 
 /// A double holds every whole number up to this one.
@@ -50,7 +50,7 @@ bool is_iso_date(const value& text) {
   const std::string_view all = text.text();
   if (all.size() < 10 || all[4] != '-' || (all.size() > 10 && all[10] != 'T')) return false;
   return std::ranges::any_of(std::array{logical_kind::instant, logical_kind::local_timestamp, logical_kind::date},
-                             [&](logical_kind kind) { return data::read_time({kind, 9}, text).has_value(); });
+                             [&](logical_kind kind) { return values::read_time({kind, 9}, text).has_value(); });
 }
 
 mapped_field read_field(const value& definition, bool is_open) {
@@ -74,7 +74,7 @@ void append_additions(std::string& to, const mapped_field& added) {
   to += added.type == "nested" ? R"({"type":"nested","properties":{)" : R"({"properties":{)";
   for (const auto& [name, member] : added.members) {
     if (to.back() != '{') to += ',';
-    data::append_json_string(to, name);
+    values::append_json_string(to, name);
     to += ':';
     append_additions(to, member);
   }
@@ -140,7 +140,7 @@ class comparison {
     // The schema of a document describes only that document.
     if (one.is_null() && (!given || is_from_mongodb_)) return;
     const schema type = type_or_own(given, one);
-    if (data::logical_type_of(type).kind != logical_kind::none) return visit_leaf(known, type, one);
+    if (values::logical_type_of(type).kind != logical_kind::none) return visit_leaf(known, type, one);
     if (type ? type.type() == schema_type::array : one.kind() == value_kind::array) {
       const schema item_type = type ? type.items() : type;
       if (one.items().empty()) visit(known, item_type, {});
@@ -193,11 +193,11 @@ class comparison {
 
   void visit_leaf(const mapped_field* known, const schema& type, const value& one) {
     if (known == nullptr) {
-      if (!has_template(data::to_readable(type, one), true)) add(choose_mapping(type, one));
+      if (!has_template(values::to_readable(type, one), true)) add(choose_mapping(type, one));
       return;
     }
-    const logical_kind kind = data::logical_type_of(type).kind;
-    const value plain = kind == logical_kind::decimal ? data::to_readable(type, one) : one;
+    const logical_kind kind = values::logical_type_of(type).kind;
+    const value plain = kind == logical_kind::decimal ? values::to_readable(type, one) : one;
     if (is_number(plain) && loses_digits(*known, plain)) {
       note_loss(*known, "rounds some of its numbers");
     } else if (kind == logical_kind::none && known->type == "date" && !one.text().empty() &&
@@ -219,7 +219,7 @@ class comparison {
     if (one.kind() == value_kind::decimal) return field_mapping_for(schema::decimal(0));
     if (one.kind() == value_kind::boolean) return field_mapping_for(schema::boolean());
     if (one.kind() == value_kind::bytes) return field_mapping_for(schema::bytes());
-    if (data::marked_kind(one) != logical_kind::none) return field_mapping_for(schema::timestamp());
+    if (values::marked_kind(one) != logical_kind::none) return field_mapping_for(schema::timestamp());
     // MongoDB's dates are marked, or else have a time.
     const bool is_date = is_iso_date(one) && (!is_from_mongodb_ || one.text().size() > 10);
     return is_date ? std::string(likely_date) : field_mapping_for(schema::string());

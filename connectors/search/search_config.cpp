@@ -221,7 +221,7 @@ std::vector<config_mistake> check_search(const settings& with) {
   http_client client(search_options::from(with).http);
   const auto answer = client.send("GET", "/");
   const bool is_outage = answer ? answer->status == 429 || answer->status >= 500 : answer.error().retriable();
-  if (is_outage && with.flag(data::opt_in::retry_outages)) return out;
+  if (is_outage && with.flag(values::opt_in::retry_outages)) return out;
   if (!answer) {
     out.push_back({"connection.url", "Could not connect: " + answer.error().message});
   } else if (answer->status == 401) {
@@ -247,13 +247,13 @@ search_options search_options::from(const settings& with) {
       .batch_records = with.integer("batch.size"),
       .batch_bytes = with.integer("bulk.size.bytes"),
       .retries = with.integer("max.retries"),
-      .retries_outages = with.flag(data::opt_in::retry_outages),
+      .retries_outages = with.flag(values::opt_in::retry_outages),
       .backoff_ms = with.integer("retry.backoff.ms"),
       .ignores_keys = with.flag("key.ignore"),
       .topics_without_keys = with.list("topic.key.ignore"),
       .ignores_schemas = with.flag("schema.ignore"),
       .topics_without_schemas = with.list("topic.schema.ignore"),
-      .keeps_types = with.flag(data::opt_in::typed_values),
+      .keeps_types = with.flag(values::opt_in::typed_values),
       .has_compact_maps = with.flag("compact.map.entries"),
       .drops_invalid = with.flag("drop.invalid.message"),
       .keeps_skipped = is(with, "errors.tolerance", "all") && !with.text("errors.deadletterqueue.topic.name").empty(),

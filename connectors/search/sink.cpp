@@ -42,7 +42,7 @@ std::string refusal_text(const bulk_item& item, const refusal& why) {
 
 value newest_mapping(const http_response& known) {
   // Behind an alias or a data stream, the newest index has the highest name.
-  const value indexes = data::parse_json(known.body).value_or(value());
+  const value indexes = values::parse_json(known.body).value_or(value());
   std::string_view newest;
   for (std::size_t i = 0; i < indexes.map_size(); ++i) newest = std::max(newest, indexes.map_key(i).text());
   return indexes[newest]["mappings"];
@@ -118,7 +118,7 @@ void search_sink_task::check_index_name(const std::string& topic) {
 bool search_sink_task::wait_before(std::int64_t attempt) {
   // A random part keeps tasks from coming back all at once.
   static thread_local std::minstd_rand random{std::random_device()()};
-  const std::int64_t most = data::backoff_ms(options_.backoff_ms, attempt, longest_backoff_ms);
+  const std::int64_t most = values::backoff_ms(options_.backoff_ms, attempt, longest_backoff_ms);
   return context_->wait_ms(std::uniform_int_distribution<std::int64_t>(most / 2, most)(random));
 }
 
@@ -157,7 +157,7 @@ result<value> search_sink_task::prepare_index(const record& first, const std::st
   if (!mapping.empty() && known.status < 400 && !known.body.contains("\"properties\"")) {
     MOLDAU_TRY_ASSIGN(const http_response made, ask("PUT", path + "/_mapping", mapping));
     if (made.status >= 400) return refusal::of(made).to_error("Setting the mapping of " + index);
-    return data::parse_json(mapping);
+    return values::parse_json(mapping);
   }
   return newest_mapping(known);
 }
@@ -179,7 +179,8 @@ result<value> search_sink_task::map_fields(const record& one) {
     fields_.emplace(index, mapping);
   }
   const bool uses_schema = uses_schema_of(one.topic);
-  const value document = uses_schema || !one.value_schema ? one.value : data::to_readable(one.value_schema, one.value);
+  const value document =
+      uses_schema || !one.value_schema ? one.value : values::to_readable(one.value_schema, one.value);
   const auto compare = [&] {
     return fields_.at(index).compare(uses_schema ? one.value_schema : schema(), document, options_.has_compact_maps);
   };
@@ -395,7 +396,7 @@ result<void> search_sink_task::send(std::vector<bulk_item> items) {
     items = *std::move(left);
     if (attempt >= options_.retries) {
       // The worker goes on, and pauses the topics until these records are in.
-      context_->retry_after_ms(data::backoff_ms(options_.backoff_ms, attempt, longest_backoff_ms));
+      context_->retry_after_ms(values::backoff_ms(options_.backoff_ms, attempt, longest_backoff_ms));
       return retriable("The cluster takes no documents just now: " + why);
     }
     if (!wait_before(attempt)) return retriable("The task ends");
@@ -494,9 +495,9 @@ result<std::vector<bulk_item>> search_sink_task::read_outcomes(std::vector<bulk_
 
 std::optional<int> search_sink_task::probe(const bulk_item& item) {
   std::string lines = R"({"index":{"_index":)";
-  data::append_json_string(lines, item.index);
+  values::append_json_string(lines, item.index);
   lines += R"(,"_id":)";
-  data::append_json_string(lines, item.id.empty() ? "moldau-probe" : item.id);
+  values::append_json_string(lines, item.id.empty() ? "moldau-probe" : item.id);
   lines += R"(,"if_seq_no":9000000000000000000,"if_primary_term":9000000000000000000}})";
   // An ingest pipeline may need a document's usual fields. An upsert's line isn't the document itself.
   lines += "\n" + (last_written_.first == item.index && !options_.upserts ? last_written_.second : "{}\n");

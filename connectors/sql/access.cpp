@@ -52,7 +52,7 @@ result<std::unique_ptr<database>> open_patiently(const access& to, const setting
     auto out = open(to);
     if (out || !out.error().retriable() || left <= 1) return out;
     // The worker retries, and shows the outage in the status.
-    if (with.flag(data::opt_in::retry_outages)) return out;
+    if (with.flag(values::opt_in::retry_outages)) return out;
     context.log(severity::warning, out.error().message + "; " + std::to_string(left - 1) + " more attempts");
     if (!context.wait_ms(with.integer("connection.backoff.ms"))) return out;
   }
@@ -142,7 +142,7 @@ std::unique_ptr<database> check_connection(const settings& with, bool may_create
   to->may_create = may_create;
   auto made = open(*to);
   if (made) return *std::move(made);
-  if (data::opt_in::waits_out(with, made.error())) return nullptr;
+  if (values::opt_in::waits_out(with, made.error())) return nullptr;
   mistakes.push_back({"connection.url", "Could not connect: " + made.error().message});
   return nullptr;
 }

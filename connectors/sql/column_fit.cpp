@@ -237,7 +237,7 @@ result<value> fit_instant(const database& in, const value& one, const column& in
 }
 
 result<value> fit_text(const value& one, const column& into) {
-  if (data::has_notation(one)) return fit_text(data::written_text(one), into);
+  if (values::has_notation(one)) return fit_text(values::written_text(one), into);
   if (one.kind() == value_kind::boolean && into.precision != 1) return value(one.boolean() ? "true" : "false");
   const std::string_view text = one.text();
   const auto limit = static_cast<std::size_t>(into.precision);
@@ -290,7 +290,7 @@ bool is_nested(const value& one) {
 
 result<value> nested_as_json(const value& one) {
   std::string out;
-  MOLDAU_TRY(data::append_json(out, one));
+  MOLDAU_TRY(values::append_json(out, one));
   return value(out);
 }
 
@@ -302,7 +302,7 @@ std::optional<std::string> number_text(const value& one) {
   const bool is_number =
       (one.kind() >= value_kind::boolean && one.kind() <= value_kind::float64) || one.kind() == value_kind::decimal;
   if (!is_number || !std::isfinite(one.number())) return std::nullopt;
-  if (one.kind() == value_kind::float64 && data::has_notation(one)) return data::written_text(one);
+  if (one.kind() == value_kind::float64 && values::has_notation(one)) return values::written_text(one);
   std::string out;
   append_value_text(out, one, time_zone());
   return out;
@@ -343,7 +343,7 @@ template std::optional<double> same_float<double>(std::string_view);
 result<value> fit_to_column(const database& in, const value& one, const column& into, bool may_round) {
   if (one.is_null()) return one;
   if (into.type == column_type::numeric && one.kind() == value_kind::decimal) {
-    const value shorter = data::remove_decimal_padding(one);
+    const value shorter = values::remove_decimal_padding(one);
     if (shorter.scale() != one.scale()) return fit_to_column(in, shorter, into, may_round);
   }
   if (one.kind() == value_kind::timestamp && !microseconds_from_ms(one.integer())) {

@@ -66,7 +66,7 @@ schema schema_for(const column& of, const mapping_options& options) {
       }
       if (options.keeps_types &&
           (of.declared == "uuid" || of.declared == "json" || of.declared == "jsonb" || of.declared == "xml")) {
-        return schema::string().parameter(data::postgres_type_parameter, of.declared);
+        return schema::string().parameter(values::postgres_type_parameter, of.declared);
       }
       return schema::string();
     case column_type::bytes:
@@ -80,13 +80,13 @@ schema schema_for(const column& of, const mapping_options& options) {
       if (options.timestamps == "connect_logical") return schema::timestamp();
       if (options.timestamps == "micros_logical") {
         const schema local = schema::int64().named("io.debezium.time.MicroTimestamp").versioned(1);
-        return of.has_zone || !options.is_utc ? local.parameter(data::utc_parameter, "true") : local;
+        return of.has_zone || !options.is_utc ? local.parameter(values::utc_parameter, "true") : local;
       }
       return options.timestamps.ends_with("long") ? schema::int64() : schema::string();
     case column_type::unsupported:
       // The items of a box[] have another separator, so it stays one text.
       if (of.dimensions > 0 && of.declared == "box") return options.keeps_types ? schema::string() : schema();
-      if (options.keeps_types) return schema::string().parameter(data::postgres_type_parameter, of.declared);
+      if (options.keeps_types) return schema::string().parameter(values::postgres_type_parameter, of.declared);
       break;
   }
   return {};

@@ -55,14 +55,14 @@ std::string wider_number_type(const database& to, const column& into, const layo
 }
 
 /// By its form alone: "2024-02-29", "2024-02-29T23:30:15.5", or the same with "Z" or "+01:00".
-data::logical_kind apparent_time_kind(std::string_view text) {
+values::logical_kind apparent_time_kind(std::string_view text) {
   constexpr std::size_t date_size = 10;
   constexpr std::size_t seconds_end = 19;
-  if (text.size() < date_size || text[4] != '-' || text.starts_with("0000")) return data::logical_kind::none;
-  if (text.size() == date_size) return data::logical_kind::date;
-  if (text.size() < seconds_end || text[13] != ':' || text[16] != ':') return data::logical_kind::none;
+  if (text.size() < date_size || text[4] != '-' || text.starts_with("0000")) return values::logical_kind::none;
+  if (text.size() == date_size) return values::logical_kind::date;
+  if (text.size() < seconds_end || text[13] != ':' || text[16] != ':') return values::logical_kind::none;
   const bool has_zone = text.find_first_of("Z+-", seconds_end) != std::string_view::npos;
-  return has_zone ? data::logical_kind::instant : data::logical_kind::local_timestamp;
+  return has_zone ? values::logical_kind::instant : values::logical_kind::local_timestamp;
 }
 
 }  // namespace
@@ -85,17 +85,17 @@ std::string fraction_column_type(const database& to, const column& into, const l
 }
 
 schema infer_time_type(const value& text) {
-  const data::logical_kind kind = apparent_time_kind(text.text());
-  if (kind == data::logical_kind::none) return {};
+  const values::logical_kind kind = apparent_time_kind(text.text());
+  if (kind == values::logical_kind::none) return {};
   std::string iso(text.text());
-  if (kind != data::logical_kind::date && iso[10] == ' ') iso[10] = 'T';
-  return data::marked_time_type(data::mark_time(kind, value(iso)));
+  if (kind != values::logical_kind::date && iso[10] == ' ') iso[10] = 'T';
+  return values::marked_time_type(values::mark_time(kind, value(iso)));
 }
 
 bool has_type_of_text(const column& into, const value& text) {
-  const data::logical_kind kind = data::logical_type_of(infer_time_type(text)).kind;
-  if (into.type == column_type::date) return kind == data::logical_kind::date;
-  return kind == (into.has_zone ? data::logical_kind::instant : data::logical_kind::local_timestamp);
+  const values::logical_kind kind = values::logical_type_of(infer_time_type(text)).kind;
+  if (into.type == column_type::date) return kind == values::logical_kind::date;
+  return kind == (into.has_zone ? values::logical_kind::instant : values::logical_kind::local_timestamp);
 }
 
 }  // namespace moldau::connectors::sql

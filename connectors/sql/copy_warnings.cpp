@@ -65,7 +65,7 @@ void copy_warnings::check_times(const record_layout& layout, const connect::reco
     const layout_field& field = layout.fields()[i];
     const connect::value number = field.is_timestamp ? layout.value_of(one, options, i) : connect::value();
     if (number.kind() != connect::value_kind::int64 || number.integer() <= 0 || is_infinite(number.integer())) continue;
-    const std::string doubt = data::describe_unlikely_time(number.integer(), options.timestamp_unit_ns, field.name);
+    const std::string doubt = values::describe_unlikely_time(number.integer(), options.timestamp_unit_ns, field.name);
     if (doubt.empty() || !reported_.insert("unit of " + field.name).second) continue;
     note_.warn("unit of " + field.name,
                "The " + doubt +

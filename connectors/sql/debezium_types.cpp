@@ -12,7 +12,7 @@ namespace moldau::connectors::sql {
 namespace {
 
 using namespace connect;  // NOLINT(google-build-using-namespace)
-using data::logical_kind;
+using values::logical_kind;
 
 constexpr std::string_view debezium_package = "io.debezium.";
 /// The most that MariaDB and MySQL have.
@@ -25,7 +25,7 @@ std::string_view debezium_name(const schema& type) {
 }
 
 /// For a date, time or timestamp column.
-result<value> time_for_column(const value& one, data::logical_type type, const column& into, bool may_round) {
+result<value> time_for_column(const value& one, values::logical_type type, const column& into, bool may_round) {
   if (one.kind() == value_kind::string) {
     // Debezium ends local times with a "Z" too.
     const bool is_local = type.kind != logical_kind::instant;
@@ -34,7 +34,7 @@ result<value> time_for_column(const value& one, data::logical_type type, const c
   const bool is_time_of_day = type.kind == logical_kind::time;
   if (type.kind == logical_kind::duration || is_time_of_day != (into.type == column_type::time)) return one;
   if (type.kind == logical_kind::date) return value::date(static_cast<std::int32_t>(one.integer()));
-  MOLDAU_TRY_ASSIGN(data::exact_time time, data::read_time(type, one));
+  MOLDAU_TRY_ASSIGN(values::exact_time time, values::read_time(type, one));
   if (time.infinity != 0) return value::timestamp(time.infinity > 0 ? infinity_ms : minus_infinity_ms);
   if (time.nanoseconds % 1000 != 0 && !may_round) return refuse_rounding(into);
   time.nanoseconds -= time.nanoseconds % 1000;
@@ -55,7 +55,7 @@ bool is_debezium_type(const schema& type) {
 
 schema column_schema_for(const schema& type, bool has_time_types) {
   if (debezium_name(type).empty()) return type;
-  const logical_kind kind = data::logical_type_of(type).kind;
+  const logical_kind kind = values::logical_type_of(type).kind;
   if (kind == logical_kind::decimal) return schema::decimal(variable_decimal_scale);
   if (!has_time_types) return type;
   if (kind == logical_kind::date) return schema::date();
@@ -77,9 +77,9 @@ result<value> from_debezium_type(const value& one, const schema& type, const col
     }
     return value::array(items);
   }
-  const data::logical_type logical = data::logical_type_of(type);
+  const values::logical_type logical = values::logical_type_of(type);
   if (logical.kind == logical_kind::decimal && into.type != column_type::text) {
-    const result<value> number = data::read_decimal(one);
+    const result<value> number = values::read_decimal(one);
     return number ? number : refuse_value(into, "a decimal without a valid scale and value");
   }
   if (into.bits > 0 && debezium_name(type) == "data.Bits") {

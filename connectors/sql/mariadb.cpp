@@ -205,8 +205,8 @@ class mariadb_database final : public database {
   result<bool> drop_not_null(const table_name& table, const std::string& name) override;
   [[nodiscard]] std::string source_type_for(const schema& values) const override {
     if (values.type() == schema_type::boolean) return "BOOLEAN";
-    const bool is_json = data::logical_type_of(values).kind == data::logical_kind::json ||
-                         values.parameter(data::postgres_type_parameter).value_or("").starts_with("json");
+    const bool is_json = values::logical_type_of(values).kind == values::logical_kind::json ||
+                         values.parameter(values::postgres_type_parameter).value_or("").starts_with("json");
     if (is_json && !values.parameter("masked") && !values.parameter("truncateLength")) return "JSON";
     const std::int32_t digits = decimal_precision(values);
     return digits > 0 && digits <= 65 && values.scale() <= 30 ? decimal_type(digits, values.scale()) : "";

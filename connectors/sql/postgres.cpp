@@ -596,15 +596,15 @@ std::string postgres_database::source_type_for(const schema& values) const {
   if (const std::int32_t digits = decimal_precision(values); digits > 0 && digits <= 1000)
     return decimal_type(digits, values.scale());
   if (values.parameter("masked") || values.parameter("truncateLength")) return {};
-  if (values.name() == timestamp_name && values.parameter(data::utc_parameter) == "true") return "TIMESTAMPTZ";
+  if (values.name() == timestamp_name && values.parameter(values::utc_parameter) == "true") return "TIMESTAMPTZ";
   if (values.name() == "io.debezium.time.MicroDuration") return "interval";
   if (values.type() != schema_type::string) return {};
   if (values.name() == "io.debezium.time.Interval") return "interval";
   if (values.name() == "io.debezium.time.ZonedTime") return "timetz";
-  const std::string_view named = values.parameter(data::postgres_type_parameter).value_or("");
+  const std::string_view named = values.parameter(values::postgres_type_parameter).value_or("");
   if (std::ranges::count(built_in, named) > 0) return std::string(named);
-  const data::logical_kind kind = data::logical_type_of(values).kind;
-  return kind == data::logical_kind::uuid ? "uuid" : kind == data::logical_kind::json ? "jsonb" : "";
+  const values::logical_kind kind = values::logical_type_of(values).kind;
+  return kind == values::logical_kind::uuid ? "uuid" : kind == values::logical_kind::json ? "jsonb" : "";
 }
 
 std::string postgres_database::type_for(const schema& values, bool is_in_key) const {

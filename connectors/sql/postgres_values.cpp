@@ -281,7 +281,7 @@ column postgres_column(std::string_view name, std::string_view type, std::string
   }
   if (out.type != column_type::numeric) return out;
   out.is_java_numeric = true;
-  out.scale = data::padded_decimal_scale;
+  out.scale = values::padded_decimal_scale;
   if (modifier >= 4) {
     // Eleven bits with a sign.
     out.precision = ((modifier - 4) >> 16) & 0xffff;

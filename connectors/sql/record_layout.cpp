@@ -22,7 +22,7 @@ bool has(const std::vector<std::string>& names, std::string_view name) {
 /// What a value without a schema looks like; none for null.
 schema type_of(const value& one) {
   static const schema types[] = {schema::decimal(0), schema::date(), schema::time(), schema::timestamp()};
-  if (const schema& marked = data::marked_time_type(one)) return marked;
+  if (const schema& marked = values::marked_time_type(one)) return marked;
   switch (one.kind()) {
     case value_kind::null:
     case value_kind::schema:
@@ -72,7 +72,7 @@ bool has_view_key(const record& one, const sink_options& options) {
 }
 
 bool would_repeat_row(const record& one, const sink_options& options) {
-  return options.appends() && std::ranges::count(one.headers, data::resent_header, &header::name) > 0;
+  return options.appends() && std::ranges::count(one.headers, values::resent_header, &header::name) > 0;
 }
 
 bool is_outside_day(const value& us) {
@@ -93,7 +93,7 @@ result<record_layout> record_layout::of(const record& one, const sink_options& o
   out.value_kind_ = one.value.kind();
   out.key_structure_ = one.key.type();
   out.value_structure_ = one.value.type();
-  out.is_truncation_ = options.truncates && data::is_truncation(one.key, one.value);
+  out.is_truncation_ = options.truncates && values::is_truncation(one.key, one.value);
   out.is_delete_ = one.value.is_null() || out.is_truncation_;
   if (out.is_truncation_) return out;
   out.is_resent_ = would_repeat_row(one, options);
@@ -206,13 +206,13 @@ result<void> record_layout::add_values(const record& one, const sink_options& op
     fields_.back().is_view_column = from == origin::value_field && is_from_view(one);
     fields_.back().has_inferred_scale =
         type && type.name() == decimal_name &&
-        (data::has_inferred_scales(one.value.type()) || (!one.value.type() && one.value.find("_id") != nullptr));
+        (values::has_inferred_scales(one.value.type()) || (!one.value.type() && one.value.find("_id") != nullptr));
   };
   if (is_structure(one.value)) {
     const schema& type = one.value.type();
     for (std::size_t i = 0; i < type.field_count(); ++i) {
       const bool is_unknown =
-          one.value.items()[i].is_null() && type.field_type(i).parameter(data::unknown_type_parameter);
+          one.value.items()[i].is_null() && type.field_type(i).parameter(values::unknown_type_parameter);
       add(type.field_name(i), is_unknown ? schema() : type.field_type(i), origin::value_field, i);
     }
   } else if (one.value.kind() == value_kind::map) {
@@ -247,7 +247,7 @@ result<void> record_layout::add_values(const record& one, const sink_options& op
 }
 
 bool record_layout::fits(const record& one, const sink_options& options) const {
-  if (is_truncation_ || (options.truncates && data::is_truncation(one.key, one.value))) return false;
+  if (is_truncation_ || (options.truncates && values::is_truncation(one.key, one.value))) return false;
   if (is_resent_ != would_repeat_row(one, options)) return false;
   if (one.key.kind() != key_kind_ || one.value.kind() != value_kind_) return false;
   if (one.key.kind() == value_kind::map || one.value.kind() == value_kind::map) return false;

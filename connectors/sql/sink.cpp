@@ -76,7 +76,7 @@ result<void> sql_sink_task::after_failure(const error& why) {
   const bool may_pass = why.retriable() || why.code == table_changed;
   if (!may_pass) return std::unexpected(why);
   const std::int64_t most = settings_.integer("max.retries");
-  const bool is_outage = why.code != table_changed && data::opt_in::waits_out(settings_, why);
+  const bool is_outage = why.code != table_changed && values::opt_in::waits_out(settings_, why);
   if (!is_outage && ++failures_ > most) {
     return fatal(why.message + "; given up after " + std::to_string(most) + " more attempts (max.retries)");
   }

@@ -217,7 +217,7 @@ sink_options sink_options::from(const settings& with) {
                    .evolves = with.flag("auto.evolve"),
                    .evolves_without_schema = with.flag("auto.create") && !with.has("auto.evolve") &&
                                              (connect::detail::trim(with.text("errors.tolerance")) != "all" ||
-                                              with.flag(data::opt_in::skip_only_bad_records)),
+                                              with.flag(values::opt_in::skip_only_bad_records)),
                    .drops_not_null = with.flag("auto.drop.not.null"),
                    .replaces_null = with.has(null_key) && with.flag(null_key),
                    .replaces_refused_null = !with.has("replace.null.with.default"),
@@ -227,12 +227,12 @@ sink_options sink_options::from(const settings& with) {
                    .batch_rows = with.integer("batch.size"),
                    .folds_names = sql::folds_names(with),
                    .may_round = with.flag("allow.rounding"),
-                   .placeholder = data::value_placeholder(with.text("unavailable.value.placeholder"))};
+                   .placeholder = values::value_placeholder(with.text("unavailable.value.placeholder"))};
   if (with.has("clear.missing.fields")) out.clears_missing_fields = with.flag("clear.missing.fields");
-  out.omits_stand_in_defaults = with.flag(data::opt_in::keep_nulls);
-  out.keeps_types = with.flag(data::opt_in::typed_values);
-  out.checks_masked_keys = with.flag(data::opt_in::strict_masks) && !with.list("transforms").empty();
-  out.opens_events = !out.evolves && out.value_fields.empty() && data::allows_implicit_rows(with);
+  out.omits_stand_in_defaults = with.flag(values::opt_in::keep_nulls);
+  out.keeps_types = with.flag(values::opt_in::typed_values);
+  out.checks_masked_keys = with.flag(values::opt_in::strict_masks) && !with.list("transforms").empty();
+  out.opens_events = !out.evolves && out.value_fields.empty() && values::allows_implicit_rows(with);
   const auto is = [&](std::string_view key, std::string_view name) {
     return connect::detail::equals_without_case(connect::detail::trim(with.text(key)), name);
   };

@@ -54,7 +54,7 @@ struct sink_options {
   /// A new column gets no default that may stand for a function such as now().
   bool omits_stand_in_defaults = false;
   /// `unavailable.value.placeholder`.
-  data::value_placeholder placeholder;
+  values::value_placeholder placeholder;
 
   [[nodiscard]] static sink_options from(const connect::settings& with);
   [[nodiscard]] bool upserts_by_record_key() const {

@@ -46,7 +46,7 @@ result<void> sink_dry_run::show_row(const connect::record& one) {
   const char* verb = options_.mode == insert_mode::insert ? "insert into " : "upsert into ";
   if (options_.mode == insert_mode::update || layout.is_partial()) verb = "update ";
   if (layout.is_delete()) verb = "delete from ";
-  inspection.show(verb + table.name().full() + ": " + data::to_json(value::map(cells)));
+  inspection.show(verb + table.name().full() + ": " + values::to_json(value::map(cells)));
   return {};
 }
 

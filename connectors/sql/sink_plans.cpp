@@ -128,7 +128,7 @@ result<std::shared_ptr<const sql_sink_task::topic_plan>> sql_sink_task::plan(con
 
 result<sql_sink_task::pending_row> sql_sink_task::make_row(const record& one, conversion when, current_plan& how) {
   if (!how.plan || how.plan->statement.text.empty() || !how.plan->layout.fits(one, options_)) {
-    if (one.value.type() && data::is_change_event(one.value)) {
+    if (one.value.type() && values::is_change_event(one.value)) {
       const std::string name = options_.table_for(one.topic);
       target_table& table = tables_.try_emplace(name, database_->table_from(name)).first->second;
       MOLDAU_TRY_ASSIGN(auto opened, table.open_event(*database_, one, options_));

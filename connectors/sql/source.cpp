@@ -123,7 +123,7 @@ result<void> sql_source_task::connect_and_prepare() {
   if (!database_) {
     MOLDAU_TRY_ASSIGN(database_, open_patiently(*access_, settings_, *context_));
     was_connected_ = true;
-    if (settings_.flag(data::opt_in::typed_values)) database_->read_exact_types();
+    if (settings_.flag(values::opt_in::typed_values)) database_->read_exact_types();
     const result<std::string> unmatched = check_exclusions(*database_, settings_);
     if (!unmatched) return std::unexpected(unmatched.error());
     task_note(*context_).warn("excluded tables", *unmatched);
@@ -240,7 +240,7 @@ result<std::vector<record>> sql_source_task::after_failure(const error& why) {
   const std::optional<std::size_t> which = std::exchange(current_, std::nullopt);
   const std::int64_t pause_ms = settings_.integer("connection.backoff.ms");
   const std::int64_t most = settings_.integer("query.retry.attempts");
-  const bool may_reconnect = was_connected_ || settings_.flag(data::opt_in::retry_outages);
+  const bool may_reconnect = was_connected_ || settings_.flag(values::opt_in::retry_outages);
   if (may_reconnect && (why.code == connection_lost || (!which && why.code == database_busy))) {
     disconnect();
     ++outages_;

@@ -18,7 +18,7 @@ using namespace connect;  // NOLINT(google-build-using-namespace)
 
 std::string check_pattern(std::string_view text) {
   for (const std::string& one : connect::detail::split(text)) {
-    if (std::string why = data::check_java_pattern(one); !why.empty()) return why;
+    if (std::string why = values::check_java_pattern(one); !why.empty()) return why;
   }
   return {};
 }
@@ -33,7 +33,7 @@ std::string check_topic_prefix(std::string_view text) {
 }
 
 result<bool> matches(const std::string& pattern, const std::string& text) {
-  MOLDAU_TRY_ASSIGN(const auto compiled, data::java_pattern::compile(pattern));
+  MOLDAU_TRY_ASSIGN(const auto compiled, values::java_pattern::compile(pattern));
   return compiled.matches(text);
 }
 
@@ -382,7 +382,7 @@ result<std::string> check_exclusions(database& from, const settings& with) {
       std::string text = "The entry " + entry;
       text += " of " + key + " matches no table";
       if (meant != all.end()) text += ". Write the whole name, as in " + meant->full();
-      if (meant != all.end() && with.flag(data::opt_in::strict_masks)) {
+      if (meant != all.end() && with.flag(values::opt_in::strict_masks)) {
         return fatal(text + ". To go on regardless, set moldau.strict.masks=false");
       }
       out += (out.empty() ? "" : ". ") + text;
@@ -402,7 +402,7 @@ result<read_options> options_for(database& from, const settings& with, const tab
                    .mapping = {.numeric = numeric_mapping_in(with),
                                .timestamps = std::string(with.text("timestamp.granularity")),
                                .is_utc = connect::detail::trim(with.text("db.timezone")) == "UTC",
-                               .keeps_types = with.flag(data::opt_in::typed_values)}};
+                               .keeps_types = with.flag(values::opt_in::typed_values)}};
   if (!out.by_time) out.time_columns.clear();
   if (table.name.empty() && folds_names(with)) {
     out.number_column = from.folded(out.number_column);

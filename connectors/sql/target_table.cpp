@@ -44,7 +44,7 @@ bool refuses_empty_text(const database& to, const column& into) {
 }
 
 bool is_duration(const schema& type) {
-  return data::logical_type_of(type).kind == data::logical_kind::duration;
+  return values::logical_type_of(type).kind == values::logical_kind::duration;
 }
 
 /// The server would refuse such a text without naming the column.
@@ -81,7 +81,7 @@ result<value> column_parameter(const database& to, value given, const layout_fie
   }
   if (options.keeps_types && field.is_json_member && given.kind() == value_kind::string &&
       into.type == column_type::bytes && into.bits == 0) {
-    const std::optional<std::string> bytes = data::from_base64(given.text());
+    const std::optional<std::string> bytes = values::from_base64(given.text());
     if (!bytes) return refuse_value(into, "a text that isn't base64, which is the form of bytes in JSON");
     given = value::bytes(as_bytes(*bytes));
   }
@@ -89,7 +89,7 @@ result<value> column_parameter(const database& to, value given, const layout_fie
   const bool has_readable_text = (options.keeps_types && (is_nested(given) || is_duration(field.type))) ||
                                  (field.is_view_column && field.type.name().starts_with("io.debezium.time."));
   if (into.type == column_type::text && has_readable_text) {
-    given = data::to_readable(given.type() ? given.type() : field.type, given);
+    given = values::to_readable(given.type() ? given.type() : field.type, given);
   } else if (is_debezium_type(field.type)) {
     MOLDAU_TRY_ASSIGN(given, from_debezium_type(given, field.type, into, options.may_round));
   }
@@ -276,22 +276,22 @@ result<bool> target_table::exists(database& to, const sink_options& options) {
 }
 
 result<std::optional<record>> target_table::open_event(database& to, const record& one, const sink_options& options) {
-  if (options.truncates && data::is_truncation(one.key, one.value)) return std::nullopt;
+  if (options.truncates && values::is_truncation(one.key, one.value)) return std::nullopt;
   // Without its schema, an event has decimals in base64 and times without a unit.
-  if (!options.opens_events || !one.value.type() || !data::is_change_event(one.value) ||
-      data::is_document_event(one.value)) {
+  if (!options.opens_events || !one.value.type() || !values::is_change_event(one.value) ||
+      values::is_document_event(one.value)) {
     return std::nullopt;
   }
   MOLDAU_TRY_ASSIGN(const bool is_there, exists(to, options));
   if (!is_there || find("after") != nullptr) return std::nullopt;
-  MOLDAU_TRY_ASSIGN(const data::row_change change, data::read_row({one.value.type(), one.value}));
-  if (change.operation == data::row_operation::truncate) {
+  MOLDAU_TRY_ASSIGN(const values::row_change change, values::read_row({one.value.type(), one.value}));
+  if (change.operation == values::row_operation::truncate) {
     return bad_data("The record says that its table was truncated. Empty " + name_.full() +
                     " yourself, and skip the record with value.converter.rows=true and errors.tolerance=all");
   }
   record out = one;
   out.value_schema = change.row.schema;
-  out.value = change.operation == data::row_operation::remove ? value() : change.row.value;
+  out.value = change.operation == values::row_operation::remove ? value() : change.row.value;
   return out;
 }
 
@@ -308,7 +308,7 @@ result<std::string> target_table::column_text(const database& to, const layout_f
     type = to.any_number_type();
   }
   if (field.has_inferred_scale)
-    type = to.type_for(schema::decimal(std::max(field.type.scale(), data::inferred_decimal_scale)), false);
+    type = to.type_for(schema::decimal(std::max(field.type.scale(), values::inferred_decimal_scale)), false);
   const bool may_be_null =
       field.is_nullable_key ||
       (!field.is_key && (options.drops_not_null || field.type.is_optional() || field.type.default_value()));
@@ -571,13 +571,13 @@ result<row_statement> target_table::statement_for(database& to, const record_lay
       if (!show_change_) columns_.reset();  // Somebody may add it by hand.
       if (is_event_for_rows) {
         return bad_data("The record is a change event, and the table " + name_.full() + " has no column " + name +
-                        ". To write its row, add " + std::string(data::rows_settings) + " to the connector");
+                        ". To write its row, add " + std::string(values::rows_settings) + " to the connector");
       }
       if (missing.front()->from == layout_field::origin::value && missing.front()->type.type() == schema_type::string) {
         return bad_data("The table " + name_.full() + " has no column " + name +
                         " for a value that is one text. If that "
                         "text is a JSON document, add " +
-                        std::string(data::rows_settings) + " to the connector");
+                        std::string(values::rows_settings) + " to the connector");
       }
       return bad_data("The table " + name_.full() + " has no column " + name + ": add it, or set auto.evolve=true");
     }

@@ -304,7 +304,7 @@ void codec::read(std::string_view bytes, datum& into) const {
     if (bytes.starts_with('\0')) {
       refuse_value("it isn't JSON: it begins with a zero byte, so it may need the serde Avro, or INT64 for a count");
     }
-    const auto parsed = data::parse_json(bytes);
+    const auto parsed = values::parse_json(bytes);
     refuse_value("it isn't JSON: " +
                  (parsed ? fmt::format("it has a byte-order mark, or more than {} levels of nesting", json_nesting_max)
                          : parsed.error().message));
@@ -410,7 +410,7 @@ std::optional<std::string> codec::convert_without_python(const datum& value) con
     return fmt::format_int(int64_at(value.bytes)).str();
   } else if (is_json() && value.format->kind() == codec_kind::text) {
     std::string out;
-    data::append_json_string(out, value.bytes);
+    values::append_json_string(out, value.bytes);
     return out;
   }
   return std::nullopt;

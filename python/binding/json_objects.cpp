@@ -22,7 +22,7 @@ bool has_mark(std::string_view marked_document, std::string_view value, std::str
 
 object read_json_string(std::string_view json) {
   if (const auto plain = plain_string(json)) return make_str(*plain);
-  const auto unescaped = data::parse_json(json);
+  const auto unescaped = values::parse_json(json);
   if (!unescaped) throw streams::record_refused(errc::malformed, "a JSON string has half of a surrogate pair");
   return make_str(unescaped->text());
 }
@@ -83,7 +83,7 @@ void write_json_object(const object& dict, const object& convert, json_types typ
     if (!PyUnicode_Check(raw_name))
       refuse_as_json(fmt::format("a dict with a key of type {}: use str", name.type_name()));
     if (to.back() != '{') to += ',';
-    data::append_json_string(to, name.text());
+    values::append_json_string(to, name.text());
     to += ':';
     write_json(object::borrow(raw_item), convert, types, to, depth + 1);
   }
@@ -131,7 +131,7 @@ void write_json(const object& value, const object& convert, json_types types, st
   if (types.has_marks && is_subclass_of_built_in(raw)) {
     write_json(convert(value), convert, types, to, depth + 1);
   } else if (PyUnicode_Check(raw)) {
-    data::append_json_string(to, value.text());
+    values::append_json_string(to, value.text());
   } else if (value.is_none() || PyBool_Check(raw)) {
     to += value.is_none() ? "null" : raw == Py_True ? "true" : "false";
   } else if (PyLong_Check(raw)) {

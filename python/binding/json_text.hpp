@@ -9,7 +9,7 @@
 /// Works on JSON where it lies, without building values and without Python.
 namespace moldau::python {
 
-using data::json_cursor;
+using values::json_cursor;
 
 /// Functions that recurse over a document stop here.
 inline constexpr int json_nesting_max = 200;

@@ -6,8 +6,8 @@
 #include <utility>
 
 #include "client/runtime.hpp"
-#include "moldau/client/io_thread.hpp"
 #include "core/rt/loop_thread.hpp"
+#include "moldau/client/io_thread.hpp"
 
 namespace moldau::client {
 

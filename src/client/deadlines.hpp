@@ -7,9 +7,9 @@
 #include <mutex>
 #include <set>
 
-#include "moldau/core/async.hpp"
 #include "core/rt/task.hpp"
 #include "core/rt/world.hpp"
+#include "moldau/core/async.hpp"
 
 namespace moldau::client {
 

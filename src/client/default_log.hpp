@@ -6,8 +6,8 @@
 #include <string>
 #include <string_view>
 
-#include "moldau/client/options.hpp"
 #include "core/rt/world.hpp"
+#include "moldau/client/options.hpp"
 
 /// A client without a log function warns of lasting problems on standard error.
 namespace moldau::client {

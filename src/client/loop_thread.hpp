@@ -4,8 +4,8 @@
 #include <memory>
 #include <string_view>
 
-#include "moldau/client/options.hpp"
 #include "core/rt/loop_thread.hpp"
+#include "moldau/client/options.hpp"
 
 namespace moldau::client {
 
@@ -14,7 +14,7 @@ namespace moldau::client {
 [[nodiscard]] std::unique_ptr<rt::loop_thread> make_loop_thread(
     std::function<void(log_severity, std::string_view)> log);
 
-/// `rt_asio::make_signal_safe_post` for the world of such a thread.
+/// `real_world::make_signal_safe_post` for the world of such a thread.
 [[nodiscard]] std::move_only_function<void() const> make_signal_safe_post(rt::world& world, rt::work work);
 
 }  // namespace moldau::client

@@ -11,11 +11,11 @@
 #include "client/consumer/listener_scope.hpp"
 #include "client/deadlines.hpp"
 #include "client/loop_thread.hpp"
-#include "moldau/client/options.hpp"
-#include "moldau/core/async.hpp"
 #include "core/rt/spawn.hpp"
 #include "core/rt/task.hpp"
 #include "core/rt/world.hpp"
+#include "moldau/client/options.hpp"
+#include "moldau/core/async.hpp"
 
 namespace moldau::client {
 

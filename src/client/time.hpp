@@ -4,8 +4,8 @@
 #include <chrono>
 #include <cstdint>
 
-#include "moldau/core/async_state.hpp"
 #include "core/rt/world.hpp"
+#include "moldau/core/async_state.hpp"
 
 /// Times that callers give, of any length, as ones that can be reckoned with.
 namespace moldau::client {

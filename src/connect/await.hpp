@@ -3,10 +3,10 @@
 #include <memory>
 #include <utility>
 
-#include "moldau/core/async.hpp"
 #include "core/rt/completion.hpp"
 #include "core/rt/task.hpp"
 #include "core/rt/world.hpp"
+#include "moldau/core/async.hpp"
 
 namespace moldau::connect {
 

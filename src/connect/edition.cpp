@@ -57,10 +57,10 @@ bool writes_avro_files(const settings& sink) {
 
 /// A released edition never changes.
 constexpr edition_default edition_2027[] = {
-    {data::opt_in::rows, "true", default_scope::sinks, true, {"value.converter.rows"}},
-    {data::opt_in::typed_values, "true", default_scope::all, true},
-    {data::opt_in::type_headers, "true", default_scope::sources},
-    {data::opt_in::keep_nulls, "true"},
+    {values::opt_in::rows, "true", default_scope::sinks, true, {"value.converter.rows"}},
+    {values::opt_in::typed_values, "true", default_scope::all, true},
+    {values::opt_in::type_headers, "true", default_scope::sources},
+    {values::opt_in::keep_nulls, "true"},
     {"clear.missing.fields", "true", default_scope::declaring, true},
     {"key.by.primary.key", "true", default_scope::declaring, true},
     {"timestamp.granularity", "micros_logical", default_scope::declaring, true},
@@ -68,7 +68,7 @@ constexpr edition_default edition_2027[] = {
     {"change.stream.full.document", "updateLookup", default_scope::declaring},
     {"migration.handling.mode", "snapshot", default_scope::declaring},
     {"mark.resent.rows", "true", default_scope::declaring},
-    {"unavailable.value.placeholder", data::default_placeholder, default_scope::declaring},
+    {"unavailable.value.placeholder", values::default_placeholder, default_scope::declaring},
     {"interval.handling.mode", "string", default_scope::declaring, true},
     {"varbit.handling.mode", "string", default_scope::declaring, true},
     {"bigint.unsigned.handling.mode", "adaptive", default_scope::declaring, true},
@@ -77,19 +77,19 @@ constexpr edition_default edition_2027[] = {
     {"truncate.enabled", "true", default_scope::declaring, false, {}, deletes_rows},
     {"auto.drop.not.null", "true", default_scope::declaring, false, {}, maintains_tables},
     {"scrub.invalid.names", "true", default_scope::declaring, false, {}, writes_avro_files},
-    {data::opt_in::retry_outages, "true", default_scope::all, false, {"max.retries", "connection.attempts"}},
-    {data::opt_in::topics_refresh_ms,
+    {values::opt_in::retry_outages, "true", default_scope::all, false, {"max.retries", "connection.attempts"}},
+    {values::opt_in::topics_refresh_ms,
      "3000",
      default_scope::sinks,
      false,
      {"consumer.override.metadata.max.age.ms", "consumer.metadata.max.age.ms"}},
-    {data::opt_in::skip_only_bad_records, "true"},
-    {data::opt_in::strict_masks, "true"},
+    {values::opt_in::skip_only_bad_records, "true"},
+    {values::opt_in::strict_masks, "true"},
 };
 
 bool has_edition(const worker_config& worker, const properties& config) {
-  const auto own = config.find(data::opt_in::edition);
-  return detail::trim(own != config.end() ? own->second : worker.text(data::opt_in::edition)) == "2027";
+  const auto own = config.find(values::opt_in::edition);
+  return detail::trim(own != config.end() ? own->second : worker.text(values::opt_in::edition)) == "2027";
 }
 
 std::vector<edition_default> find_defaults(const worker_config& worker, const plugin& type, const properties& config) {
@@ -124,7 +124,7 @@ bool has_begun_with_edition(const offset_table& memory, std::string_view connect
 }  // namespace
 
 config_key edition_key() {
-  return {.name = std::string(data::opt_in::edition),
+  return {.name = std::string(values::opt_in::edition),
           .importance = importance::high,
           .doc = "2027 gives connectors the defaults that keep a copy right. A connector's own setting wins",
           .choices = {"2027", "none"}};
@@ -137,19 +137,19 @@ config_definition opt_in_keys() {
   };
   return {
       edition_key(),
-      flag(data::opt_in::rows, "Whether a sink gets the rows in change events and documents, with any converter."),
-      flag(data::opt_in::typed_values, "Whether dates and decimals keep their types where there is no schema."),
-      flag(data::opt_in::type_headers,
+      flag(values::opt_in::rows, "Whether a sink gets the rows in change events and documents, with any converter."),
+      flag(values::opt_in::typed_values, "Whether dates and decimals keep their types where there is no schema."),
+      flag(values::opt_in::type_headers,
            "Whether a source with typed values names the types of its plain JSON in the header moldau.types."),
-      flag(data::opt_in::keep_nulls, "Whether converters and transforms default to replace.null.with.default=false."),
-      flag(data::opt_in::retry_outages, "Whether an outage is retried for ever, also at the start."),
-      {.name = std::string(data::opt_in::topics_refresh_ms),
+      flag(values::opt_in::keep_nulls, "Whether converters and transforms default to replace.null.with.default=false."),
+      flag(values::opt_in::retry_outages, "Whether an outage is retried for ever, also at the start."),
+      {.name = std::string(values::opt_in::topics_refresh_ms),
        .type = config_type::int64,
        .doc = "Milliseconds between two searches for the topics of topics.regex.",
        .least = 1},
-      flag(data::opt_in::skip_only_bad_records,
+      flag(values::opt_in::skip_only_bad_records,
            "Whether errors.tolerance=all leaves all else as it is, and reports the records that it skips."),
-      flag(data::opt_in::strict_masks,
+      flag(values::opt_in::strict_masks,
            "Whether masks reach nested fields, and a task fails if one provably matches nothing.")};
 }
 

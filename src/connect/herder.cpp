@@ -320,7 +320,7 @@ rt::task<void> herder::settle(connector_slot& slot) {
                  made.error().message);
       slot.retry = in_.home.post_at(in_.home.now() + std::chrono::milliseconds(slot.retry_ms),
                                     [this, name = slot.name] { look_at(name); });
-      slot.retry_ms = data::backoff_ms(slot.retry_ms, 1, make_tasks_retry_max_ms);
+      slot.retry_ms = values::backoff_ms(slot.retry_ms, 1, make_tasks_retry_max_ms);
     }
   }
 }
@@ -391,7 +391,7 @@ rt::task<void> herder::start_connector(connector_slot& slot, configured_connecto
     made = type->make_connector();
     if (!made) return fatal("the plug-in couldn't make a connector");
     const settings with({}, with_edition(in_.config, *type, config->values()));
-    retries_outages = with.flag(data::opt_in::retry_outages);
+    retries_outages = with.flag(values::opt_in::retry_outages);
     return made->start(with.all(), slot.host);
   });
   if (!done) done = fail(done.error().code, config->hide_in(done.error().message));
@@ -411,7 +411,7 @@ rt::task<void> herder::start_connector(connector_slot& slot, configured_connecto
     if (is_stopping_) co_return;
     slot.retry = in_.home.post_at(in_.home.now() + std::chrono::milliseconds(slot.retry_ms),
                                   [this, name = slot.name] { look_at(name); });
-    slot.retry_ms = data::backoff_ms(slot.retry_ms, 1, connector_start_retry_max_ms);
+    slot.retry_ms = values::backoff_ms(slot.retry_ms, 1, connector_start_retry_max_ms);
     co_return;
   }
   log_.error("[{}] couldn't start: {}", slot.name, done.error().message);

@@ -39,7 +39,7 @@ constexpr counted all_counts[] = {
 
 std::string metric_label(std::string_view text) {
   // Prometheus would refuse the whole page for a name that isn't UTF-8.
-  if (!is_utf8(text)) return data::percent_encode(text);
+  if (!is_utf8(text)) return values::percent_encode(text);
   std::string out;
   for (const char one : text) {
     if (one == '\\' || one == '"') out.push_back('\\');

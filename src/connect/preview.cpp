@@ -56,7 +56,7 @@ std::string preview_line(const record& one) {
   std::vector<value::entry> headers;
   for (const header& each : one.headers) headers.emplace_back(each.name, each.value);
   if (!headers.empty()) parts.emplace_back("headers", value::map(headers));
-  return data::to_json(value::map(parts));
+  return values::to_json(value::map(parts));
 }
 
 std::string stored_text(std::optional<bytes_view> bytes) {

@@ -150,9 +150,9 @@ class sink_preview {
     ++passed_;
     if (task_) return task_->put(rows.all());
     const record one = detail::to_record(rows.all().front());
-    to_.show(data::to_json(value::map({{"topic", one.topic},
-                                       {"key", data::to_readable(one.key_schema, one.key)},
-                                       {"value", data::to_readable(one.value_schema, one.value)}})));
+    to_.show(values::to_json(value::map({{"topic", one.topic},
+                                         {"key", values::to_readable(one.key_schema, one.key)},
+                                         {"value", values::to_readable(one.value_schema, one.value)}})));
     return {};
   }
 

@@ -6,10 +6,10 @@
 #include <set>
 #include <utility>
 
-#include "core/config/property_parser.hpp"
 #include "connect/await.hpp"
 #include "connect/rest/answers.hpp"
 #include "connect/stores/file_offsets.hpp"
+#include "core/config/property_parser.hpp"
 #include "core/security/audit/http_events.hpp"
 
 namespace moldau::connect {

@@ -9,12 +9,12 @@
 #include <utility>
 
 #include "core/bytes/endian.hpp"
-#include "moldau/core/bytes.hpp"
 #include "core/rt/world.hpp"
-#include "testing/fake_broker/cluster.hpp"
 #include "core/wire/protocol/api_keys.hpp"
 #include "core/wire/reader.hpp"
 #include "core/wire/writer.hpp"
+#include "moldau/core/bytes.hpp"
+#include "testing/fake_broker/cluster.hpp"
 
 namespace moldau::testing::fake {
 

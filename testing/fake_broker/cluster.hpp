@@ -10,10 +10,10 @@
 #include <string_view>
 #include <vector>
 
-#include "moldau/testing/fake_broker.hpp"
 #include "core/rt/event.hpp"
 #include "core/rt/transport.hpp"
 #include "core/rt/world.hpp"
+#include "moldau/testing/fake_broker.hpp"
 #include "testing/fake_broker/fault_book.hpp"
 #include "testing/fake_broker/fetch_sessions.hpp"
 #include "testing/fake_broker/group.hpp"

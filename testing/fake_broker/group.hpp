@@ -8,10 +8,10 @@
 #include <utility>
 #include <vector>
 
+#include "core/rt/world.hpp"
 #include "moldau/core/errc.hpp"
 #include "moldau/core/ids.hpp"
 #include "moldau/core/topic_partition.hpp"
-#include "core/rt/world.hpp"
 
 namespace moldau::testing::fake {
 

@@ -6,11 +6,11 @@
 #include <utility>
 #include <vector>
 
+#include "core/wire/compression.hpp"
 #include "moldau/core/bytes.hpp"
 #include "moldau/core/ids.hpp"
 #include "moldau/core/result.hpp"
 #include "moldau/testing/fake_broker.hpp"
-#include "core/wire/compression.hpp"
 
 namespace moldau::testing::fake {
 

@@ -6,8 +6,8 @@
 #include <utility>
 
 #include "core/bytes/endian.hpp"
-#include "testing/fake_broker/apis.hpp"
 #include "core/wire/protocol/request_header.hpp"
+#include "testing/fake_broker/apis.hpp"
 
 namespace moldau::testing::fake {
 namespace {

@@ -2,8 +2,8 @@
 
 #include <memory>
 
-#include "moldau/core/result.hpp"
 #include "core/rt/task.hpp"
+#include "moldau/core/result.hpp"
 #include "testing/fake_broker/cluster.hpp"
 
 namespace moldau::testing::fake {

@@ -7,8 +7,8 @@
 #include <string_view>
 #include <vector>
 
-#include "moldau/core/topic_partition.hpp"
 #include "core/rt/world.hpp"
+#include "moldau/core/topic_partition.hpp"
 
 namespace moldau::testing::fake {
 

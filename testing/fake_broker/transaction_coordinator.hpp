@@ -7,10 +7,10 @@
 #include <string>
 #include <string_view>
 
+#include "core/rt/world.hpp"
 #include "moldau/core/errc.hpp"
 #include "moldau/core/ids.hpp"
 #include "moldau/core/topic_partition.hpp"
-#include "core/rt/world.hpp"
 #include "testing/fake_broker/group.hpp"
 
 namespace moldau::testing::fake {

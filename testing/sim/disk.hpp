@@ -9,8 +9,8 @@
 #include <utility>
 #include <vector>
 
-#include "moldau/core/result.hpp"
 #include "core/rt/host_disks.hpp"
+#include "moldau/core/result.hpp"
 #include "testing/sim/disk_image.hpp"
 #include "testing/sim/options.hpp"
 #include "testing/sim/scheduler.hpp"

@@ -8,9 +8,9 @@
 #include <utility>
 #include <vector>
 
-#include "moldau/core/bytes.hpp"
 #include "core/rt/spawn.hpp"
 #include "core/rt/world.hpp"
+#include "moldau/core/bytes.hpp"
 #include "testing/sim/random.hpp"
 
 namespace moldau::testing::sim {

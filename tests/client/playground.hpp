@@ -7,10 +7,10 @@
 #include <utility>
 #include <vector>
 
+#include "core/rt/task.hpp"
 #include "moldau/client/consumer.hpp"
 #include "moldau/client/producer.hpp"
 #include "moldau/testing/fake_broker.hpp"
-#include "core/rt/task.hpp"
 #include "testing/sim/simulator.hpp"
 
 namespace moldau::client {

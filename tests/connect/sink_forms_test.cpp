@@ -65,7 +65,7 @@ TEST_F(SinkForms, PlainJsonWithTextKeysNeedsNoSetting) {
   configure_sink("forms-plain");
   const record last = memory::at("forms-plain").wait_for(1200).at(1199);
   EXPECT_EQ(last.key.text(), "Müller");
-  EXPECT_EQ(data::to_json(last.value), R"({"price":12.50})");
+  EXPECT_EQ(values::to_json(last.value), R"({"price":12.50})");
 }
 
 TEST_F(SinkForms, OnlyASinkWithoutANamedConverterReplacesNullsAsJsonConverterDoes) {
@@ -87,7 +87,7 @@ TEST_F(SinkForms, TheAdviceForTextNumbersAndWindowsWorksWordForWord) {
   start_worker();
   EXPECT_EQ(follow_advice("forms-text").value.text(), "a line");
   EXPECT_EQ(follow_advice("forms-count").value.integer(), 7);
-  EXPECT_EQ(data::to_json(follow_advice("forms-window").key), R"({"key":"tea","window_start":7})");
+  EXPECT_EQ(values::to_json(follow_advice("forms-window").key), R"({"key":"tea","window_start":7})");
 }
 
 TEST_F(SinkForms, ANamedConverterDetectsNothingAndItsAdviceWorks) {

@@ -203,7 +203,7 @@ library_loader test_library() {
 test_worker_process::test_worker_process(const ::moldau::testing::fake_broker& cluster, properties more,
                                          std::vector<connector_file> connectors, bool is_distributed,
                                          library_loader loader)
-    : thread_(rt_asio::start_loop_thread({.workers = 64, .log = std::make_shared<stderr_log>()})) {
+    : thread_(real_world::start_loop_thread({.workers = 64, .log = std::make_shared<stderr_log>()})) {
   more.try_emplace("bootstrap.servers", cluster.bootstrap_servers().front());
   more.try_emplace("listeners", "http://127.0.0.1:0");
   more.try_emplace("offset.flush.interval.ms", "50");

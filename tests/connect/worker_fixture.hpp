@@ -16,9 +16,9 @@
 #include "connect/validation.hpp"
 #include "connect/worker.hpp"
 #include "core/http/client.hpp"
+#include "core/real_world/loop_thread.hpp"
 #include "moldau/connect/plugin.hpp"
 #include "moldau/testing/fake_broker.hpp"
-#include "core/real_world/loop_thread.hpp"
 
 /// A Connect worker in the test's own process, against Kafka in memory.
 namespace moldau::connect::testing {

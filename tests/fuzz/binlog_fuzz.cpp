@@ -4,12 +4,12 @@
 #include <string>
 #include <string_view>
 
-#include "core/base/assert.hpp"
 #include "cdc_mysql/binary_json.hpp"
 #include "cdc_mysql/cells.hpp"
 #include "cdc_mysql/compression.hpp"
 #include "cdc_mysql/statement.hpp"
 #include "cdc_mysql/table_map.hpp"
+#include "core/base/assert.hpp"
 #include "moldau/connect/utf8.hpp"
 
 namespace moldau::connectors::cdc::mysql {

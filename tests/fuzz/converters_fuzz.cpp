@@ -3,11 +3,11 @@
 #include <algorithm>
 #include <string_view>
 
-#include "core/base/assert.hpp"
 #include "connect/converters/json_converter.hpp"
 #include "connect/data/date_format.hpp"
 #include "connect/data/guess.hpp"
 #include "connect/stores/offsets.hpp"
+#include "core/base/assert.hpp"
 #include "core/values/json.hpp"
 #include "core/values/numbers.hpp"
 
@@ -21,14 +21,14 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* bytes, std::size_t siz
   if (const auto first = json.from_bytes("t", as_bytes(text))) {
     // The second message of a schema takes the quick path, which must agree with the ordinary one.
     const auto second = json.from_bytes("t", as_bytes(text));
-    MOLDAU_ASSERT(second && data::to_json(second->value) == data::to_json(first->value));
+    MOLDAU_ASSERT(second && values::to_json(second->value) == values::to_json(first->value));
     static_cast<void>(json.lend(first->schema, first->value));
   }
 
   const typed_value header = guess(text);
   if (header.value.kind() == value_kind::string) MOLDAU_ASSERT(plain_text(header.value) == text);
   for (const schema_type type : {schema_type::int8, schema_type::int64, schema_type::float32}) {
-    if (const auto number = data::parse_number(text, type)) MOLDAU_ASSERT(data::convert_number(*number, type));
+    if (const auto number = values::parse_number(text, type)) MOLDAU_ASSERT(values::convert_number(*number, type));
   }
 
   // The first line is a date format, and the rest a date.

@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <string_view>
 
-#include "core/base/assert.hpp"
 #include "common/text/csv_reader.hpp"
+#include "core/base/assert.hpp"
 #include "moldau/connect/utf8.hpp"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* bytes, std::size_t size) {

@@ -2,8 +2,8 @@
 
 #include <string_view>
 
-#include "core/base/assert.hpp"
 #include "connectors/datagen/generator.hpp"
+#include "core/base/assert.hpp"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* bytes, std::size_t size) {
   auto generator = moldau::connectors::datagen::record_generator::make({reinterpret_cast<const char*>(bytes), size});

@@ -9,14 +9,14 @@
 #include <utility>
 #include <vector>
 
-#include "server/broker/connection.hpp"
 #include "core/bytes/endian.hpp"
-#include "fuzz.hpp"
 #include "core/peer/frame_reader.hpp"
-#include "testing/sim/simulator.hpp"
 #include "core/wire/protocol/api_keys.hpp"
 #include "core/wire/protocol/request_header.hpp"
 #include "core/wire/reader.hpp"
+#include "fuzz.hpp"
+#include "server/broker/connection.hpp"
+#include "testing/sim/simulator.hpp"
 
 namespace {
 

@@ -11,8 +11,8 @@
 
 #include "core/base/assert.hpp"
 #include "core/bytes/endian.hpp"
-#include "moldau/core/bytes.hpp"
 #include "core/wire/record_batch.hpp"
+#include "moldau/core/bytes.hpp"
 
 /// What the fuzz targets share. They check with MOLDAU_ASSERT, as the libraries do.
 namespace moldau::fuzz {

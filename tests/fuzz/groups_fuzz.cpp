@@ -10,10 +10,10 @@
 #include <utility>
 #include <vector>
 
-#include "server/coord/group_coordinator.hpp"
-#include "fuzz.hpp"
-#include "server/metadata/image.hpp"
 #include "core/wire/protocol/streams_group_heartbeat_request.hpp"
+#include "fuzz.hpp"
+#include "server/coord/group_coordinator.hpp"
+#include "server/metadata/image.hpp"
 
 namespace {
 

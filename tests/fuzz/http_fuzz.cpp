@@ -5,9 +5,9 @@
 #include <string>
 #include <vector>
 
-#include "fuzz.hpp"
 #include "core/http/codec.hpp"
 #include "core/http/target.hpp"
+#include "fuzz.hpp"
 
 namespace {
 

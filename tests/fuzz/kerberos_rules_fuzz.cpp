@@ -2,8 +2,8 @@
 
 #include <string_view>
 
-#include "server/broker/authentication/kerberos_rules.hpp"
 #include "fuzz.hpp"
+#include "server/broker/authentication/kerberos_rules.hpp"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   const std::string_view text(reinterpret_cast<const char*>(data), size);

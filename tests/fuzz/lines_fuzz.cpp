@@ -4,8 +4,8 @@
 
 #include "../../connectors/file/file_position.hpp"
 #include "../../connectors/file/rotated_name.hpp"
-#include "core/base/assert.hpp"
 #include "common/text/line_splitter.hpp"
+#include "core/base/assert.hpp"
 #include "core/values/json.hpp"
 #include "moldau/connect/utf8.hpp"
 
@@ -36,7 +36,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* bytes, std::size_t siz
   for (const original_name& original : original_names(name)) MOLDAU_ASSERT(original.name.size() < name.size());
   MOLDAU_ASSERT(original_names(family_name(name)).empty());
 
-  if (const auto offset = data::parse_json(text)) {
+  if (const auto offset = values::parse_json(text)) {
     if (const auto stored = read_offset(*offset)) {
       const auto again = read_offset(
           offset_maker(other_positions::of(std::span(stored->files).subspan(1))).make(stored->files.front()));

@@ -4,10 +4,10 @@
 
 #include <string>
 
-#include "fuzz.hpp"
 #include "core/wire/metadata/record_types.hpp"
 #include "core/wire/protocol/api_keys.hpp"
 #include "core/wire/storage/record_types.hpp"
+#include "fuzz.hpp"
 #include "wire_roundtrip/roundtrip.hpp"
 
 namespace {

@@ -6,6 +6,8 @@
 #include <utility>
 #include <vector>
 
+#include "core/wire/metadata/abort_transaction_record.hpp"
+#include "core/wire/metadata/feature_level_record.hpp"
 #include "fuzz.hpp"
 #include "server/metadata/changes.hpp"
 #include "server/metadata/format.hpp"
@@ -13,8 +15,6 @@
 #include "server/metadata/records.hpp"
 #include "server/metadata/snapshots.hpp"
 #include "server/raft/batches.hpp"
-#include "core/wire/metadata/abort_transaction_record.hpp"
-#include "core/wire/metadata/feature_level_record.hpp"
 
 namespace {
 

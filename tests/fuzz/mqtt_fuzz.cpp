@@ -2,8 +2,8 @@
 
 #include <string_view>
 
-#include "core/base/assert.hpp"
 #include "connectors/mqtt/packets.hpp"
+#include "core/base/assert.hpp"
 #include "moldau/connect/utf8.hpp"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* bytes, std::size_t size) {

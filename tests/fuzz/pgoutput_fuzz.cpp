@@ -5,9 +5,9 @@
 #include <string_view>
 #include <vector>
 
-#include "core/base/assert.hpp"
 #include "cdc/postgres/postgres_text.hpp"
 #include "cdc/transforms/json_structure.hpp"
+#include "core/base/assert.hpp"
 
 namespace {
 

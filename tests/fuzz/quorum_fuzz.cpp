@@ -5,13 +5,13 @@
 #include <string>
 #include <vector>
 
+#include "core/wire/protocol/voters_record.hpp"
 #include "fuzz.hpp"
 #include "server/metadata/format.hpp"
 #include "server/raft/control_state.hpp"
 #include "server/raft/quorum_state.hpp"
 #include "server/raft/snapshot.hpp"
 #include "server/raft/voters.hpp"
-#include "core/wire/protocol/voters_record.hpp"
 
 namespace {
 

@@ -6,10 +6,10 @@
 #include <string_view>
 #include <vector>
 
-#include "core/base/assert.hpp"
 #include "connectors/s3/object_names.hpp"
 #include "connectors/s3/path_times.hpp"
 #include "connectors/s3/text_decoders.hpp"
+#include "core/base/assert.hpp"
 
 namespace {
 

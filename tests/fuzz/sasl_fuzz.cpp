@@ -4,8 +4,6 @@
 #include <string>
 #include <string_view>
 
-#include "server/broker/authentication/principal_mapper.hpp"
-#include "fuzz.hpp"
 #include "core/security/oauth/jwt.hpp"
 #include "core/security/oauth/key_set.hpp"
 #include "core/security/oauth/token_source.hpp"
@@ -13,6 +11,8 @@
 #include "core/security/sasl/client_settings.hpp"
 #include "core/security/sasl/jaas.hpp"
 #include "core/security/sasl/messages.hpp"
+#include "fuzz.hpp"
+#include "server/broker/authentication/principal_mapper.hpp"
 
 namespace {
 

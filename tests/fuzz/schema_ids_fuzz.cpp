@@ -1,8 +1,8 @@
 // Schema ids in produced records: any key, value and header gives an id or none, and any batch gives bounded uses or an
 // error. The input is a key, a value and a header, each with two bytes of length, and then a batch.
 
-#include "server/broker/schema_ids.hpp"
 #include "fuzz.hpp"
+#include "server/broker/schema_ids.hpp"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   using namespace moldau;  // NOLINT: this is all about it

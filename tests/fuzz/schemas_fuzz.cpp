@@ -10,9 +10,9 @@
 #include <string_view>
 
 #include "core/base/assert.hpp"
-#include "memory_cap.hpp"
 #include "core/schema/formats/parsed_schema.hpp"
 #include "core/schema/limits.hpp"
+#include "memory_cap.hpp"
 
 namespace moldau::schema {
 namespace {

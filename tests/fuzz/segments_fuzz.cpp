@@ -9,14 +9,14 @@
 #include <utility>
 #include <vector>
 
+#include "core/wire/batch_builder.hpp"
+#include "core/wire/record_search.hpp"
 #include "fuzz.hpp"
 #include "server/storage/file_names.hpp"
 #include "server/storage/log.hpp"
 #include "server/storage/sync_group.hpp"
 #include "server/storage/tail_cache.hpp"
 #include "testing/sim/simulator.hpp"
-#include "core/wire/batch_builder.hpp"
-#include "core/wire/record_search.hpp"
 
 namespace {
 

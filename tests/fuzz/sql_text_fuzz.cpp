@@ -4,10 +4,10 @@
 #include <string>
 #include <string_view>
 
-#include "core/base/assert.hpp"
 #include "connectors/common/sql/url.hpp"
 #include "connectors/sql/column_fit.hpp"
 #include "connectors/sql/postgres_values.hpp"
+#include "core/base/assert.hpp"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   namespace sql = moldau::connectors::sql;

@@ -6,13 +6,13 @@
 #include <string>
 #include <vector>
 
-#include "core/values/json.hpp"
 #include "core/http/router.hpp"
 #include "core/http/target.hpp"
+#include "core/schema/definitions.hpp"
+#include "core/values/json.hpp"
+#include "samples.hpp"
 #include "server/registry/api.hpp"
 #include "server/registry/rights.hpp"
-#include "samples.hpp"
-#include "core/schema/definitions.hpp"
 
 namespace moldau::registry_tests {
 
@@ -51,7 +51,7 @@ class RegistryApi : public ::testing::Test {
   std::string add(const std::string& subject, const schema::definition& schema, std::string_view query = "") {
     const std::string body = call(http::method::post, "/subjects/" + subject + "/versions" + std::string(query),
                                   schema::definition_json(schema));
-    return body.starts_with('{') ? data::to_json(must(data::parse_json(body))["id"]) : body;
+    return body.starts_with('{') ? values::to_json(must(values::parse_json(body))["id"]) : body;
   }
 
   void append(const registry::log_record& record) {
@@ -73,7 +73,7 @@ class RegistryApi : public ::testing::Test {
   }
 
   std::string member_of(std::string_view target, std::string_view name) {
-    return data::to_json(must(data::parse_json(call(http::method::get, target)))[name]);
+    return values::to_json(must(values::parse_json(call(http::method::get, target)))[name]);
   }
 
   const schema::definition first_{.text = avro_record(R"({"name":"a","type":"int"})")};

@@ -18,7 +18,7 @@ class RegistrySettings : public RegistryApi {
   /// The id, or the error code.
   std::string add_with(const std::string& subject, const schema::definition& schema, std::string_view more) {
     const std::string body = call(post, "/subjects/" + subject + "/versions", body_with(schema, more));
-    return body.starts_with('{') ? data::to_json(must(data::parse_json(body))["id"]) : body;
+    return body.starts_with('{') ? values::to_json(must(values::parse_json(body))["id"]) : body;
   }
   static std::string property(std::string_view name, std::string_view text) {
     return fmt::format(R"("metadata":{{"properties":{{"{}":"{}"}}}})", name, text);
@@ -165,7 +165,7 @@ TEST_F(RegistrySettings, ConfiguredAndImportedRulesReachClients) {
   EXPECT_EQ(add_with("b", second_, rules_ + R"(,"id":7)"), "7");
   EXPECT_EQ(member_of("/schemas/ids/7", "ruleSet"), stored_rules_);
   EXPECT_EQ(member_of("/schemas/ids/7", "guid"),
-            '"' + registry::guid_of(second_, {}, must(data::parse_json(stored_rules_))) + '"');
+            '"' + registry::guid_of(second_, {}, must(values::parse_json(stored_rules_))) + '"');
   EXPECT_EQ(add_with("b", second_, R"("ruleSet":{},"id":7)"), "42205");
 }
 

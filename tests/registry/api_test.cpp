@@ -246,7 +246,7 @@ class ProtobufRegistry : public RegistryApi {
   /// The id, or the error code.
   std::string look_up(const schema::definition& schema, std::string_view query = "") {
     const std::string body = call(post, "/subjects/a" + std::string(query), schema::definition_json(schema));
-    return body.starts_with('{') ? data::to_json(must(data::parse_json(body))["id"]) : body;
+    return body.starts_with('{') ? values::to_json(must(values::parse_json(body))["id"]) : body;
   }
 
   const std::string events_ = "  message Added { string item = 1; }\n  message Removed { string item = 1; }\n";
@@ -517,7 +517,7 @@ TEST_F(RegistryApi, AnImportedSchemaKeepsItsTextAndItsGuid) {
                                        {.type = format::protobuf, .text = "message M {}"}}) {
     import(++id, each);
     EXPECT_EQ(member_of("/schemas/guids/" + registry::guid_of(each), "schema"),
-              data::to_json(connect::value(each.text)));
+              values::to_json(connect::value(each.text)));
   }
   const std::string_view guid = R"("guid":"0123ABCD-0000-0000-0000-000000000000",)";
   import(4, first_, guid);
@@ -550,7 +550,7 @@ TEST_F(RegistryApi, StoresMetadataAndFindsVersionsByIt) {
   const auto post_with = [&](std::string_view target, std::string_view more) {
     const std::string body =
         call(post, target, fmt::format("{{{},{}", more, schema::definition_json(first_).substr(1)));
-    return body.starts_with('{') ? data::to_json(must(data::parse_json(body))["id"]) : body;
+    return body.starts_with('{') ? values::to_json(must(values::parse_json(body))["id"]) : body;
   };
   const std::string owned = R"("metadata":{"properties":{"owner":"ab"},"sensitive":["b","a"]})";
   add("a", first_);
@@ -597,7 +597,7 @@ TEST_F(RegistryApi, NormalizingOrdersReferencesBySubject) {
       .references = {{.name = "R", .subject = "y", .version = 1}, {.name = "S", .subject = "x", .version = 1}}};
   EXPECT_EQ(add("user", user, "?normalize=true"), "3");
   std::swap(user.references[0], user.references[1]);
-  EXPECT_EQ(must(schema::read_definition(must(data::parse_json(call(get, "/schemas/ids/3"))))), user);
+  EXPECT_EQ(must(schema::read_definition(must(values::parse_json(call(get, "/schemas/ids/3"))))), user);
   EXPECT_EQ(add("user", user, "?normalize=true"), "3");
 }
 

@@ -55,7 +55,7 @@ TEST_F(RegistryClients, TheAvroSerdeResolvesOlderDataToItsSchema) {
   must(orders.write(full, bytes));
   EXPECT_EQ(must(orders.read(bytes)), full);
   EXPECT_THAT(failure_of(old.read(bytes)), HasSubstr("field 'gone'"));
-  EXPECT_EQ(data::to_json(must(must(schema::generic_avro_serde::make(client(), {})).read(bytes))),
+  EXPECT_EQ(values::to_json(must(must(schema::generic_avro_serde::make(client(), {})).read(bytes))),
             R"({"id":-1,"note":"n","weights":[0.1,2.0],"flags":{"gift":true}})");
 }
 
@@ -106,7 +106,7 @@ TEST_F(RegistryClients, ConvertersNameSubjectsByTheirStrategy) {
        {std::pair(format::avro, "TopicName"), {format::json, "RecordName"}, {format::protobuf, "TopicRecordName"}}) {
     const auto each = must(converter(type, {{"value.subject.name.strategy", strategy + name + "Strategy"}}));
     const auto bytes = must(each->to_bytes("t", row_, one_));
-    EXPECT_EQ(data::to_json(must(each->from_bytes("t", bytes->view())).value), R"({"a":1})");
+    EXPECT_EQ(values::to_json(must(each->from_bytes("t", bytes->view())).value), R"({"a":1})");
     EXPECT_EQ(must(each->to_bytes("t", row_.optional(), nullptr)), std::nullopt);
     EXPECT_TRUE(must(each->from_bytes("t", std::nullopt)).value.is_null());
   }
@@ -129,7 +129,7 @@ connect::typed_value item_row(bool has_note = false) {
 /// Writes the row, checks what is read back, and returns the schema's id.
 int write_items(connect::converter& by, std::string_view topic, const connect::typed_value& row) {
   const auto bytes = must(by.to_bytes(topic, row.schema, row.value));
-  EXPECT_EQ(data::to_json(must(by.from_bytes(topic, bytes->view())).value), data::to_json(row.value));
+  EXPECT_EQ(values::to_json(must(by.from_bytes(topic, bytes->view())).value), values::to_json(row.value));
   return std::to_integer<int>(bytes->view()[4]);
 }
 

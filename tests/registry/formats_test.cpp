@@ -1,9 +1,9 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include "core/schema/limits.hpp"
 #include "core/values/json.hpp"
 #include "samples.hpp"
-#include "core/schema/limits.hpp"
 
 namespace moldau::registry_tests {
 namespace {
@@ -204,10 +204,10 @@ TEST(ProtobufSchema, TakesNamesThatDifferOnlyInCaseAndUnderscores) {
   EXPECT_THAT(given->text(false), HasSubstr("map<string, int32> ID = 3;"));
   for (const std::string& text : {given->text(false), given->text(true), given->serialized()}) {
     const auto again = parsed(format::protobuf, text);
-    EXPECT_EQ(must(data::parse_json(through_json(*again, json))), must(data::parse_json(json)));
+    EXPECT_EQ(must(values::parse_json(through_json(*again, json))), must(values::parse_json(json)));
     std::string payload;
     must(again->from_json(json, "", payload));
-    EXPECT_EQ(data::to_json(must(again->to_connect(as_bytes(payload), {})).value), json);
+    EXPECT_EQ(values::to_json(must(again->to_connect(as_bytes(payload), {})).value), json);
   }
   EXPECT_THAT(refusal_of(format::protobuf, R"(syntax = "proto3"; message M { bool a = 1; bool a = 2; })"),
               HasSubstr("already defined"));

@@ -58,7 +58,7 @@ properties converter_settings(const std::string& name, value_generator& random) 
 
 /// The part of a value that the converter's format can express.
 std::string expressed_text(const std::string& converter, const value& of) {
-  if (converter == "StringConverter") return data::java_text(of);
+  if (converter == "StringConverter") return values::java_text(of);
   if (converter == "SimpleHeaderConverter") return connect::plain_text(of);
   const bool is_narrow = of.kind() == value_kind::int8 || of.kind() == value_kind::int16;
   if (converter == "ProtobufConverter" && is_narrow) return exact_text(static_cast<std::int32_t>(of.integer()));

@@ -93,7 +93,7 @@ typed_value debezium_envelope() {
 
 void expect_unchanged(format type, const typed_value& given, const schema::connect_options& options = {}) {
   const typed_value back = must(round_trip(type, given, options));
-  EXPECT_EQ(data::to_json(back.value), data::to_json(given.value));
+  EXPECT_EQ(values::to_json(back.value), values::to_json(given.value));
   EXPECT_TRUE(back == given) << must(schema::definition_for(type, given.schema, options)).text << "\nbecame\n"
                              << must(schema::definition_for(type, back.schema, options)).text;
 }
@@ -124,7 +124,7 @@ TEST(ConnectMapping, ProtobufKeepsValuesAndTheNamesOfLogicalTypes) {
   const typed_value given = debezium_envelope();
   for (const bool wraps : {false, true}) {
     const typed_value back = must(round_trip(format::protobuf, given, {.wraps_optional = wraps}));
-    EXPECT_EQ(data::to_json(back.value), data::to_json(given.value));
+    EXPECT_EQ(values::to_json(back.value), values::to_json(given.value));
     EXPECT_EQ(back.schema.name(), given.schema.name());
     const shape& row = given.schema.field_type(1);
     for (std::size_t i = 0; i < row.field_count(); ++i) {
@@ -141,7 +141,7 @@ TEST(ConnectMapping, ProtobufKeepsValuesAndTheNamesOfLogicalTypes) {
 TEST(ConnectMapping, ProtobufRefusesWhatItWouldChange) {
   const typed_value null_list = row_of({{shape::array(shape::int32()).optional(), nullptr}});
   EXPECT_THAT(failure_of(round_trip(format::protobuf, null_list)), HasSubstr("can't hold a null"));
-  EXPECT_EQ(data::to_json(must(round_trip(format::protobuf, null_list, {.marks_optional = false})).value),
+  EXPECT_EQ(values::to_json(must(round_trip(format::protobuf, null_list, {.marks_optional = false})).value),
             R"({"c0":[]})");
 
   const auto schema = parsed(format::protobuf, R"(syntax = "proto3"; import "google/protobuf/timestamp.proto";
@@ -150,7 +150,7 @@ TEST(ConnectMapping, ProtobufRefusesWhatItWouldChange) {
     std::string payload;
     must(schema->from_json(json, "", payload));
     const auto got = schema->to_connect(as_bytes(payload), options);
-    return got ? data::to_json(got->value) : got.error().message;
+    return got ? values::to_json(got->value) : got.error().message;
   };
   const std::string fine = R"({"at":"1970-01-01T00:00:00.001001Z","e":"X"})";
   EXPECT_THAT(read(fine, {}), HasSubstr("allow.time.truncation"));
@@ -159,7 +159,7 @@ TEST(ConnectMapping, ProtobufRefusesWhatItWouldChange) {
 }
 
 TEST(ConnectMapping, DataWithoutASchemaPassesThroughAvroAndJsonSchema) {
-  const typed_value given{.value = must(data::parse_json(R"({"a":[1,2.5,null,{"b":true}],"c":"","d":{},"e":[]})"))};
+  const typed_value given{.value = must(values::parse_json(R"({"a":[1,2.5,null,{"b":true}],"c":"","d":{},"e":[]})"))};
   EXPECT_TRUE(must(round_trip(format::avro, given)) == given);
   EXPECT_TRUE(must(round_trip(format::json, given)) == given);
   EXPECT_THAT(failure_of(round_trip(format::protobuf, given)), HasSubstr("needs a schema"));
@@ -185,7 +185,7 @@ TEST(ConnectMapping, AvrosOwnTypesComeBackAsTheyWere) {
   std::string payload;
   must(schema->from_json(R"({"u":{"string":"s"},"f":"AAE=","t":5})", "", payload));
   const typed_value read = must(schema->to_connect(as_bytes(payload), {}));
-  EXPECT_EQ(data::to_json(read.value), R"({"u":{"int":null,"string":"s","P":null},"e":"Y","f":"AAE=","t":5})");
+  EXPECT_EQ(values::to_json(read.value), R"({"u":{"int":null,"string":"s","P":null},"e":"Y","f":"AAE=","t":5})");
   EXPECT_EQ(read.value["t"].kind(), connect::value_kind::timestamp);
   expect_unchanged(format::avro, read);
   std::string again;
@@ -199,8 +199,8 @@ TEST(ConnectMapping, AvrosOwnTypesComeBackAsTheyWere) {
 TEST(ConnectMapping, ANullBecomesTheDefaultOnlyOnRequest) {
   const typed_value given = row_of({{shape::int32().optional().with_default(5), nullptr}});
   for (const format type : {format::avro, format::json, format::protobuf}) {
-    EXPECT_EQ(data::to_json(must(round_trip(type, given)).value), R"({"c0":null})");
-    EXPECT_EQ(data::to_json(must(round_trip(type, given, {.replaces_null = true})).value), R"({"c0":5})");
+    EXPECT_EQ(values::to_json(must(round_trip(type, given)).value), R"({"c0":null})");
+    EXPECT_EQ(values::to_json(must(round_trip(type, given, {.replaces_null = true})).value), R"({"c0":5})");
   }
 }
 
@@ -209,13 +209,14 @@ TEST(ConnectMapping, InvalidFieldNamesAreScrubbedOnlyOnRequest) {
   const typed_value given{row, value::structure(row, {"a"})};
   for (const format type : {format::avro, format::protobuf}) {
     EXPECT_THAT(failure_of(round_trip(type, given)), HasSubstr("scrub.invalid.names"));
-    EXPECT_EQ(data::to_json(must(round_trip(type, given, {.scrubs_names = true})).value), R"({"x1st_name":"a"})");
+    EXPECT_EQ(values::to_json(must(round_trip(type, given, {.scrubs_names = true})).value), R"({"x1st_name":"a"})");
   }
 }
 
 TEST(ConnectMapping, JsonSchemaRefusesToDropAProperty) {
   const auto schema = parsed(format::json, R"({"type":"object","properties":{"a":{"type":"integer"},"any":{}}})");
-  EXPECT_EQ(data::to_json(must(schema->to_connect(as_bytes(R"({"any":[1]})"), {})).value), R"({"a":null,"any":"[1]"})");
+  EXPECT_EQ(values::to_json(must(schema->to_connect(as_bytes(R"({"any":[1]})"), {})).value),
+            R"({"a":null,"any":"[1]"})");
   EXPECT_THAT(failure_of(schema->to_connect(as_bytes(R"({"b":1})"), {})), HasSubstr("would be lost"));
 }
 
@@ -227,9 +228,9 @@ std::string property_as_read(std::string_view description, std::string_view json
   if (!read) return read.error().message;
   const value& got = read->value["p"];
   for (std::size_t i = 0; got.type() && i < got.items().size(); ++i) {
-    if (!got.items()[i].is_null()) return std::to_string(i) + ":" + data::to_json(got.items()[i]);
+    if (!got.items()[i].is_null()) return std::to_string(i) + ":" + values::to_json(got.items()[i]);
   }
-  return data::to_json(got);
+  return values::to_json(got);
 }
 
 TEST(ConnectMapping, JsonSchemaFindsTheTypeOfAScalarHoweverItIsDescribed) {

@@ -3,8 +3,8 @@
 #include "moldau/client/typed.hpp"
 #include "moldau/schema/avro_serde.hpp"
 #include "moldau/schema/framing.hpp"
-#include "sql/records/column_reader.hpp"
 #include "served_registry.hpp"
+#include "sql/records/column_reader.hpp"
 
 namespace moldau::registry_tests {
 namespace {
@@ -22,7 +22,7 @@ TEST_F(RegistryClients, TheReaderDetectsEachFormatAlsoWithItsIdInAHeader) {
          {record_view{.value = bytes}, record_view{.value = bytes.subspan(prefix), .headers = {&header, 1}}}) {
       const records::decoded got = must(values.read(record));
       EXPECT_EQ(got.form, form);
-      EXPECT_EQ(data::to_json(got.content.value), R"({"a":1})");
+      EXPECT_EQ(values::to_json(got.content.value), R"({"a":1})");
       EXPECT_EQ(got.content.schema, must(values.schema_by_id(got.schema_id.value())));
     }
   }

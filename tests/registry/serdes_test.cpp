@@ -125,7 +125,7 @@ TEST_F(RegistryClients, StreamsKeepsItsSchemaIdWhenItMayNotRegister) {
 TEST_F(RegistryClients, StreamsReadsASchemaIdInAHeaderAndDoesNotForwardIt) {
   const auto sales = avro<sale>(client());
   const text record = written(sales, tea);
-  const auto version = must(data::parse_json(must(client().request("GET", "/subjects/sales-value/versions/1"))));
+  const auto version = must(values::parse_json(must(client().request("GET", "/subjects/sales-value/versions/1"))));
   const uuid guid = must(serde<uuid>().read(as_bytes(version["guid"].text())));
   topology_driver driver(use_everywhere(sales));
   streams::builder global;

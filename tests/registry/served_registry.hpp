@@ -4,11 +4,11 @@
 
 #include "connect/converters/registry_converter.hpp"
 #include "core/http/client.hpp"
+#include "core/rt/loop_thread.hpp"
 #include "moldau/client/io_thread.hpp"
 #include "moldau/testing/fake_broker.hpp"
-#include "server/registry/service.hpp"
-#include "core/rt/loop_thread.hpp"
 #include "samples.hpp"
+#include "server/registry/service.hpp"
 
 namespace moldau::registry_tests {
 

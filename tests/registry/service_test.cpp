@@ -7,11 +7,11 @@
 #include <map>
 #include <set>
 
-#include "core/values/json.hpp"
 #include "core/http/client.hpp"
+#include "core/schema/definitions.hpp"
+#include "core/values/json.hpp"
 #include "moldau/testing/fake_broker.hpp"
 #include "samples.hpp"
-#include "core/schema/definitions.hpp"
 #include "testing/sim/simulator.hpp"
 
 namespace moldau::registry_tests {
@@ -90,7 +90,7 @@ rt::task<void> write_schemas(simulated_registries& cluster, int node, acknowledg
     const std::string text = numbered_schema(i % 2 == 0 ? i : 100 * (node + 1) + i);
     http::response response = co_await cluster.add(node, "s", text);
     while (response.status == 500) response = co_await cluster.add(node, "s", text);
-    const std::int64_t id = must(data::parse_json(response.body))["id"].integer();
+    const std::int64_t id = must(values::parse_json(response.body))["id"].integer();
     EXPECT_EQ(told.schemas.emplace(id, text).first->second, text) << "id " << id;
     response = co_await cluster.ask((node + 1) % simulated_registries::count, http::method::get,
                                     fmt::format("/schemas/ids/{}/schema", id));
@@ -166,7 +166,7 @@ TEST(RegistryService, LeavesOneGapInTheIdsOfACopiedTopic) {
       1, {{.name = "_schemas", .configs = {{"cleanup.policy", "compact"}, {"moldau.origin", "copied_ms=900005"}}}});
   for (int node = 0; node < simulated_registries::count; ++node) {
     const http::response added = cluster.simulator.run(cluster.host, cluster.add(node, "s", numbered_schema(node)));
-    EXPECT_EQ(must(data::parse_json(added.body))["id"].integer(), 100'006 + node);
+    EXPECT_EQ(must(values::parse_json(added.body))["id"].integer(), 100'006 + node);
   }
 }
 

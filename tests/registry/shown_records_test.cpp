@@ -3,8 +3,8 @@
 #include <cstdlib>
 #include <map>
 
-#include "samples.hpp"
 #include "core/schema/formats/variants.hpp"
+#include "samples.hpp"
 #include "value_generator.hpp"
 
 namespace moldau::registry_tests {

@@ -34,7 +34,7 @@ inline std::string exact_text(const connect::value& of) {
   if (of.kind() >= value_kind::date) {
     out += std::to_string(of.integer());
   } else if (of.kind() < value_kind::array || of.kind() == value_kind::decimal) {
-    out += data::java_text(of);
+    out += values::java_text(of);
   }
   return out + ")";
 }

@@ -6,11 +6,11 @@
 #include <string>
 
 #include "core/config/broker_config.hpp"
-#include "moldau/core/result.hpp"
 #include "core/rt/event.hpp"
 #include "core/rt/task.hpp"
-#include "testing/sim/host.hpp"
+#include "moldau/core/result.hpp"
 #include "server/tiering/async_store.hpp"
+#include "testing/sim/host.hpp"
 
 namespace moldau::broker {
 class node;

@@ -11,10 +11,10 @@
 #include <string_view>
 #include <utility>
 
-#include "moldau/client/options.hpp"
-#include "moldau/client/producer.hpp"
 #include "core/rt/task.hpp"
 #include "core/rt/world.hpp"
+#include "moldau/client/options.hpp"
+#include "moldau/client/producer.hpp"
 #include "tests/sim/verdict.hpp"
 
 namespace moldau::scenarios {

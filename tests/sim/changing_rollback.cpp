@@ -14,6 +14,12 @@
 #include <utility>
 #include <vector>
 
+#include "core/wire/batch_builder.hpp"
+#include "core/wire/compression.hpp"
+#include "core/wire/protocol/init_producer_id_request.hpp"
+#include "core/wire/protocol/init_producer_id_response.hpp"
+#include "core/wire/protocol/produce_request.hpp"
+#include "core/wire/protocol/produce_response.hpp"
 #include "server/broker/quorum/applied_metadata.hpp"
 #include "server/metadata/image.hpp"
 #include "server/metadata/reassignment.hpp"
@@ -22,12 +28,6 @@
 #include "tests/sim/partition_mover.hpp"
 #include "tests/sim/session.hpp"
 #include "tests/sim/tiered_history.hpp"
-#include "core/wire/batch_builder.hpp"
-#include "core/wire/compression.hpp"
-#include "core/wire/protocol/init_producer_id_request.hpp"
-#include "core/wire/protocol/init_producer_id_response.hpp"
-#include "core/wire/protocol/produce_request.hpp"
-#include "core/wire/protocol/produce_response.hpp"
 
 namespace moldau::scenarios {
 namespace {

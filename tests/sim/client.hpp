@@ -5,9 +5,9 @@
 #include <functional>
 #include <string>
 
-#include "moldau/core/topic_partition.hpp"
 #include "core/rt/transport.hpp"
 #include "core/rt/world.hpp"
+#include "moldau/core/topic_partition.hpp"
 #include "tests/sim/record_ledger.hpp"
 #include "tests/sim/topic_ledger.hpp"
 #include "tests/sim/verdict.hpp"

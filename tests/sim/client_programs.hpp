@@ -4,9 +4,9 @@
 #include <string>
 #include <vector>
 
+#include "core/rt/task.hpp"
 #include "moldau/client/options.hpp"
 #include "moldau/core/topic_partition.hpp"
-#include "core/rt/task.hpp"
 #include "testing/sim/random.hpp"
 #include "tests/sim/client.hpp"
 #include "tests/sim/group_ledger.hpp"

@@ -11,9 +11,9 @@
 #include <string>
 #include <vector>
 
+#include "core/rt/spawn.hpp"
 #include "moldau/client/admin.hpp"
 #include "moldau/client/transactional_processor.hpp"
-#include "core/rt/spawn.hpp"
 #include "testing/sim/simulator.hpp"
 
 namespace moldau::client {

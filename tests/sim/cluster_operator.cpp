@@ -8,14 +8,6 @@
 #include <optional>
 
 #include "core/base/topic_name.hpp"
-#include "server/broker/wiring/random_uuid.hpp"
-#include "server/metadata/format.hpp"
-#include "server/metadata/image.hpp"
-#include "server/raft/control_state.hpp"
-#include "server/raft/snapshot.hpp"
-#include "server/storage/checkpoint_file.hpp"
-#include "server/storage/meta_properties.hpp"
-#include "tests/sim/session.hpp"
 #include "core/wire/batch_builder.hpp"
 #include "core/wire/compression.hpp"
 #include "core/wire/protocol/alter_partition_reassignments_request.hpp"
@@ -37,6 +29,14 @@
 #include "core/wire/protocol/update_features_request.hpp"
 #include "core/wire/protocol/update_features_response.hpp"
 #include "core/wire/record_batch.hpp"
+#include "server/broker/wiring/random_uuid.hpp"
+#include "server/metadata/format.hpp"
+#include "server/metadata/image.hpp"
+#include "server/raft/control_state.hpp"
+#include "server/raft/snapshot.hpp"
+#include "server/storage/checkpoint_file.hpp"
+#include "server/storage/meta_properties.hpp"
+#include "tests/sim/session.hpp"
 
 namespace moldau::scenarios {
 namespace {

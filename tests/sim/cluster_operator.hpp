@@ -7,9 +7,9 @@
 #include <utility>
 #include <vector>
 
-#include "server/metadata/image.hpp"
-#include "moldau/core/errc.hpp"
 #include "core/rt/task.hpp"
+#include "moldau/core/errc.hpp"
+#include "server/metadata/image.hpp"
 #include "testing/sim/simulator.hpp"
 #include "tests/sim/broker_group.hpp"
 #include "tests/sim/verdict.hpp"

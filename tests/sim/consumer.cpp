@@ -4,12 +4,12 @@
 
 #include <algorithm>
 
-#include "tests/sim/partition_name.hpp"
 #include "core/wire/protocol/fetch_request.hpp"
 #include "core/wire/protocol/list_offsets_request.hpp"
 #include "core/wire/protocol/list_offsets_response.hpp"
 #include "core/wire/record_batch.hpp"
 #include "core/wire/record_reader.hpp"
+#include "tests/sim/partition_name.hpp"
 
 namespace moldau::scenarios {
 namespace {

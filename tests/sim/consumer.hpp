@@ -7,10 +7,10 @@
 #include <vector>
 
 #include "core/rt/task.hpp"
-#include "tests/sim/client.hpp"
-#include "tests/sim/session.hpp"
 #include "core/wire/compression.hpp"
 #include "core/wire/protocol/fetch_response.hpp"
+#include "tests/sim/client.hpp"
+#include "tests/sim/session.hpp"
 
 namespace moldau::scenarios {
 

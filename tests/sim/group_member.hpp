@@ -7,10 +7,10 @@
 #include <vector>
 
 #include "core/rt/task.hpp"
+#include "core/wire/protocol/join_group_response.hpp"
 #include "tests/sim/client.hpp"
 #include "tests/sim/offset_ledger.hpp"
 #include "tests/sim/session.hpp"
-#include "core/wire/protocol/join_group_response.hpp"
 
 namespace moldau::scenarios {
 

@@ -7,8 +7,8 @@
 #include <string>
 #include <vector>
 
-#include "testing/sim/simulator.hpp"
 #include "server/tiering/async_store.hpp"
+#include "testing/sim/simulator.hpp"
 
 namespace moldau::scenarios {
 

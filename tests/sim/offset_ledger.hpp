@@ -6,9 +6,9 @@
 #include <string_view>
 #include <utility>
 
+#include "core/rt/world.hpp"
 #include "moldau/core/ids.hpp"
 #include "moldau/core/topic_partition.hpp"
-#include "core/rt/world.hpp"
 #include "tests/sim/verdict.hpp"
 
 namespace moldau::scenarios {

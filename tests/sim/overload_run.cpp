@@ -11,15 +11,15 @@
 #include <string>
 #include <string_view>
 
+#include "core/wire/batch_builder.hpp"
+#include "core/wire/protocol/produce_request.hpp"
+#include "core/wire/protocol/produce_response.hpp"
 #include "server/broker/directories/directory_health.hpp"
 #include "server/broker/node.hpp"
 #include "server/replica/partition.hpp"
 #include "tests/sim/broker_group.hpp"
 #include "tests/sim/cluster_operator.hpp"
 #include "tests/sim/session.hpp"
-#include "core/wire/batch_builder.hpp"
-#include "core/wire/protocol/produce_request.hpp"
-#include "core/wire/protocol/produce_response.hpp"
 
 namespace moldau::scenarios {
 namespace {

@@ -6,10 +6,10 @@
 #include <vector>
 
 #include "core/rt/task.hpp"
-#include "tests/sim/client.hpp"
-#include "tests/sim/session.hpp"
 #include "core/wire/batch_builder.hpp"
 #include "core/wire/protocol/produce_response.hpp"
+#include "tests/sim/client.hpp"
+#include "tests/sim/session.hpp"
 
 namespace moldau::scenarios {
 

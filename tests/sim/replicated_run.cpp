@@ -13,10 +13,10 @@
 #include <utility>
 #include <vector>
 
-#include "server/broker/node.hpp"
-#include "server/metadata/image.hpp"
 #include "moldau/client/admin.hpp"
 #include "moldau/client/consumer.hpp"
+#include "server/broker/node.hpp"
+#include "server/metadata/image.hpp"
 #include "server/replica/partition.hpp"
 #include "tests/sim/broker_group.hpp"
 #include "tests/sim/client_programs.hpp"

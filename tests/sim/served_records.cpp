@@ -7,10 +7,10 @@
 #include <set>
 #include <utility>
 
-#include "server/broker/wiring/read_log.hpp"
 #include "core/wire/record_batch.hpp"
 #include "core/wire/record_control.hpp"
 #include "core/wire/record_reader.hpp"
+#include "server/broker/wiring/read_log.hpp"
 
 namespace moldau::scenarios {
 namespace {

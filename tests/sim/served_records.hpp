@@ -5,8 +5,8 @@
 #include <map>
 #include <string>
 
-#include "moldau/core/result.hpp"
 #include "core/rt/task.hpp"
+#include "moldau/core/result.hpp"
 #include "server/storage/log.hpp"
 
 namespace moldau::scenarios {

@@ -9,17 +9,17 @@
 #include <vector>
 
 #include "core/bytes/endian.hpp"
-#include "moldau/core/bytes.hpp"
-#include "moldau/core/result.hpp"
 #include "core/rt/task.hpp"
 #include "core/rt/transport.hpp"
 #include "core/rt/world.hpp"
-#include "tests/sim/verdict.hpp"
 #include "core/wire/protocol/api_keys.hpp"
 #include "core/wire/protocol/request_header.hpp"
 #include "core/wire/protocol/response_header.hpp"
 #include "core/wire/reader.hpp"
 #include "core/wire/writer.hpp"
+#include "moldau/core/bytes.hpp"
+#include "moldau/core/result.hpp"
+#include "tests/sim/verdict.hpp"
 
 namespace moldau::scenarios {
 

@@ -5,9 +5,6 @@
 #include <algorithm>
 #include <set>
 
-#include "server/coord/utf16.hpp"
-#include "server/metadata/image.hpp"
-#include "server/replica/partition.hpp"
 #include "core/wire/batch_builder.hpp"
 #include "core/wire/protocol/describe_share_group_offsets_request.hpp"
 #include "core/wire/protocol/describe_share_group_offsets_response.hpp"
@@ -18,6 +15,9 @@
 #include "core/wire/protocol/share_group_heartbeat_request.hpp"
 #include "core/wire/protocol/share_group_heartbeat_response.hpp"
 #include "core/wire/record_reader.hpp"
+#include "server/coord/utf16.hpp"
+#include "server/metadata/image.hpp"
+#include "server/replica/partition.hpp"
 
 namespace moldau::scenarios {
 namespace {

@@ -6,8 +6,8 @@
 #include <string>
 #include <vector>
 
-#include "moldau/core/topic_partition.hpp"
 #include "core/rt/world.hpp"
+#include "moldau/core/topic_partition.hpp"
 #include "tests/sim/verdict.hpp"
 
 namespace moldau::scenarios {

@@ -5,16 +5,16 @@
 #include <algorithm>
 #include <chrono>
 
-#include "server/replica/partition.hpp"
-#include "tests/sim/broker_faults.hpp"
-#include "tests/sim/cluster_operator.hpp"
-#include "tests/sim/share_clients.hpp"
 #include "core/wire/protocol/create_partitions_request.hpp"
 #include "core/wire/protocol/create_partitions_response.hpp"
 #include "core/wire/protocol/fetch_request.hpp"
 #include "core/wire/protocol/fetch_response.hpp"
 #include "core/wire/protocol/find_coordinator_request.hpp"
 #include "core/wire/protocol/find_coordinator_response.hpp"
+#include "server/replica/partition.hpp"
+#include "tests/sim/broker_faults.hpp"
+#include "tests/sim/cluster_operator.hpp"
+#include "tests/sim/share_clients.hpp"
 
 namespace moldau::scenarios {
 namespace {

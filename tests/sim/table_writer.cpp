@@ -6,12 +6,12 @@
 #include <cstdint>
 #include <iterator>
 
+#include "core/wire/batch_builder.hpp"
+#include "core/wire/record_control.hpp"
 #include "server/broker/node.hpp"
 #include "server/metadata/image.hpp"
 #include "server/replica/partition.hpp"
 #include "server/storage/log_manager.hpp"
-#include "core/wire/batch_builder.hpp"
-#include "core/wire/record_control.hpp"
 
 namespace moldau::scenarios {
 namespace {

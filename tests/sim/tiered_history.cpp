@@ -5,11 +5,11 @@
 #include <algorithm>
 #include <chrono>
 
+#include "core/wire/protocol/fetch_request.hpp"
+#include "core/wire/protocol/fetch_response.hpp"
 #include "server/metadata/image.hpp"
 #include "server/replica/partition.hpp"
 #include "tests/sim/share_clients.hpp"
-#include "core/wire/protocol/fetch_request.hpp"
-#include "core/wire/protocol/fetch_response.hpp"
 
 namespace moldau::scenarios {
 namespace {

@@ -4,18 +4,18 @@
 
 #include <algorithm>
 
-#include "server/broker/node.hpp"
 #include "core/bytes/crc32c.hpp"
-#include "server/metadata/image.hpp"
-#include "server/replica/partition.hpp"
-#include "tests/sim/session.hpp"
-#include "server/tiering/manifest.hpp"
-#include "server/tiering/object_keys.hpp"
 #include "core/wire/protocol/delete_records_request.hpp"
 #include "core/wire/protocol/delete_records_response.hpp"
 #include "core/wire/protocol/fetch_request.hpp"
 #include "core/wire/protocol/fetch_response.hpp"
 #include "core/wire/record_reader.hpp"
+#include "server/broker/node.hpp"
+#include "server/metadata/image.hpp"
+#include "server/replica/partition.hpp"
+#include "server/tiering/manifest.hpp"
+#include "server/tiering/object_keys.hpp"
+#include "tests/sim/session.hpp"
 
 namespace moldau::scenarios {
 namespace {

@@ -2,7 +2,6 @@
 
 #include <fmt/format.h>
 
-#include "tests/sim/consumer.hpp"
 #include "core/wire/batch_builder.hpp"
 #include "core/wire/protocol/create_topics_request.hpp"
 #include "core/wire/protocol/create_topics_response.hpp"
@@ -17,6 +16,7 @@
 #include "core/wire/protocol/produce_request.hpp"
 #include "core/wire/protocol/produce_response.hpp"
 #include "core/wire/record_batch.hpp"
+#include "tests/sim/consumer.hpp"
 
 namespace moldau::scenarios {
 namespace {

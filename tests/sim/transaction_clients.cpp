@@ -5,14 +5,14 @@
 #include <algorithm>
 #include <set>
 
-#include "server/coord/utf16.hpp"
-#include "server/metadata/image.hpp"
 #include "core/wire/protocol/fetch_request.hpp"
 #include "core/wire/protocol/fetch_response.hpp"
 #include "core/wire/protocol/offset_fetch_request.hpp"
 #include "core/wire/protocol/offset_fetch_response.hpp"
 #include "core/wire/record_control.hpp"
 #include "core/wire/record_reader.hpp"
+#include "server/coord/utf16.hpp"
+#include "server/metadata/image.hpp"
 
 namespace moldau::scenarios {
 namespace {

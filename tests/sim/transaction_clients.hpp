@@ -10,9 +10,9 @@
 #include <string>
 #include <string_view>
 
-#include "moldau/core/topic_partition.hpp"
 #include "core/rt/task.hpp"
 #include "core/rt/world.hpp"
+#include "moldau/core/topic_partition.hpp"
 #include "tests/sim/broker_group.hpp"
 #include "tests/sim/session.hpp"
 #include "tests/sim/transaction_ledger.hpp"

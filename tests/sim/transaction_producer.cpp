@@ -3,10 +3,7 @@
 #include <set>
 #include <vector>
 
-#include "server/coord/record.hpp"
-#include "server/metadata/image.hpp"
 #include "core/rt/spawn.hpp"
-#include "tests/sim/transaction_clients.hpp"
 #include "core/wire/batch_builder.hpp"
 #include "core/wire/protocol/add_offsets_to_txn_request.hpp"
 #include "core/wire/protocol/add_offsets_to_txn_response.hpp"
@@ -22,6 +19,9 @@
 #include "core/wire/protocol/txn_offset_commit_response.hpp"
 #include "core/wire/protocol/write_txn_markers_request.hpp"
 #include "core/wire/protocol/write_txn_markers_response.hpp"
+#include "server/coord/record.hpp"
+#include "server/metadata/image.hpp"
+#include "tests/sim/transaction_clients.hpp"
 
 namespace moldau::scenarios {
 namespace {

@@ -7,6 +7,8 @@
 #include <string>
 #include <vector>
 
+#include "core/wire/protocol/find_coordinator_request.hpp"
+#include "core/wire/protocol/find_coordinator_response.hpp"
 #include "server/broker/node.hpp"
 #include "server/broker/shard.hpp"
 #include "server/broker/transactions/transaction_service.hpp"
@@ -16,8 +18,6 @@
 #include "tests/sim/cluster_operator.hpp"
 #include "tests/sim/tiering_checks.hpp"
 #include "tests/sim/transaction_clients.hpp"
-#include "core/wire/protocol/find_coordinator_request.hpp"
-#include "core/wire/protocol/find_coordinator_response.hpp"
 
 namespace moldau::scenarios {
 namespace {

@@ -6,10 +6,10 @@
 #include <chrono>
 #include <map>
 
-#include "tests/sim/cluster_operator.hpp"
-#include "tests/sim/turn_workers.hpp"
 #include "core/wire/protocol/find_coordinator_request.hpp"
 #include "core/wire/protocol/find_coordinator_response.hpp"
+#include "tests/sim/cluster_operator.hpp"
+#include "tests/sim/turn_workers.hpp"
 
 namespace moldau::scenarios {
 namespace {

@@ -6,14 +6,14 @@
 #include <map>
 #include <set>
 
-#include "server/metadata/image.hpp"
-#include "moldau/client/share_consumer.hpp"
 #include "core/wire/protocol/share_acknowledge_request.hpp"
 #include "core/wire/protocol/share_acknowledge_response.hpp"
 #include "core/wire/protocol/share_fetch_request.hpp"
 #include "core/wire/protocol/share_fetch_response.hpp"
 #include "core/wire/protocol/share_group_heartbeat_request.hpp"
 #include "core/wire/protocol/share_group_heartbeat_response.hpp"
+#include "moldau/client/share_consumer.hpp"
+#include "server/metadata/image.hpp"
 
 namespace moldau::scenarios {
 namespace {

@@ -111,8 +111,8 @@ class checked_view {
     result<void> write(std::span<const connect::value> row) override {
       std::string line;
       for (std::size_t i = 0; i < row.size(); ++i) {
-        data::append_json_string(line += i == 0 ? '{' : ',', names[i]);
-        MOLDAU_TRY(data::append_json(line += ':', row[i]));
+        values::append_json_string(line += i == 0 ? '{' : ',', names[i]);
+        MOLDAU_TRY(values::append_json(line += ':', row[i]));
       }
       rows.insert(line + "}");
       return {};

@@ -11,11 +11,11 @@
 #include <string_view>
 #include <vector>
 
-#include "core/config/definition.hpp"
-#include "core/config/tables/tables.hpp"
 #include "connect/plugins.hpp"
 #include "connect/validation.hpp"
 #include "connect/worker_config.hpp"
+#include "core/config/definition.hpp"
+#include "core/config/tables/tables.hpp"
 
 namespace moldau {
 namespace {

@@ -5,12 +5,6 @@
 #include <string>
 #include <string_view>
 
-#include "apps/moldau/process.hpp"
-#include "apps/moldau/start.hpp"
-#include "apps/moldau/start_registry.hpp"
-#include "apps/moldau/start_rest.hpp"
-#include "apps/moldau/start_tiering.hpp"
-#include "apps/moldau/version.hpp"
 #include "admin/cli/connection_advice.hpp"
 #include "admin/cli/parser/tree.hpp"
 #include "admin/cli/records/record_filter.hpp"
@@ -18,6 +12,12 @@
 #include "admin/cli/records/schema_records.hpp"
 #include "admin/cli/records/share_consume.hpp"
 #include "admin/cli/run.hpp"
+#include "apps/moldau/process.hpp"
+#include "apps/moldau/start.hpp"
+#include "apps/moldau/start_registry.hpp"
+#include "apps/moldau/start_rest.hpp"
+#include "apps/moldau/start_tiering.hpp"
+#include "apps/moldau/version.hpp"
 
 namespace moldau {
 namespace {

@@ -94,7 +94,7 @@ result<void> capture_task::advance() {
 result<void> capture_task::open_reader() {
   if (failures_ > 0) {
     const std::int64_t max_ms = options_.all.integer("retriable.restart.connector.wait.ms");
-    if (!context_->wait_ms(data::backoff_ms(100, failures_, max_ms))) return {};
+    if (!context_->wait_ms(values::backoff_ms(100, failures_, max_ms))) return {};
   }
   const bool is_first = writer_->last_offset().is_null();
   const value offset = is_first ? stored_offset_ : writer_->last_offset();

@@ -254,7 +254,7 @@ void captured_table::admit(std::span<const value> row) {
     if (!row[column].is_null()) continue;
     schema& type = field_schemas_[column];
     if (type.is_optional()) {
-      if (!setup_.options.all.flag(data::opt_in::keep_nulls)) {
+      if (!setup_.options.all.flag(values::opt_in::keep_nulls)) {
         setup_.warn("The column " + id().text() + "." + columns()[column].name +
                     " holds NULL and has a default. A named JsonConverter, and transforms such as Cast, write the "
                     "default instead, unless they have replace.null.with.default=false");

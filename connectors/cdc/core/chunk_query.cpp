@@ -120,7 +120,7 @@ class chunk_queries {
 }  // namespace
 
 chunk_position chunk_position::from_json(std::string_view text) {
-  const value parsed = data::parse_json(text).value_or(value());
+  const value parsed = values::parse_json(text).value_or(value());
   chunk_position out;
   out.order = parsed["order"].text();
   for (const value& one : parsed["after"].items()) out.after.emplace_back(one.text());
@@ -132,7 +132,7 @@ std::string chunk_position::to_json() const {
   const auto array = [](const std::vector<std::string>& key) {
     return value::array(std::vector<value>(key.begin(), key.end()));
   };
-  return data::to_json(value::map({{"order", order}, {"after", array(after)}, {"last", array(last)}}));
+  return values::to_json(value::map({{"order", order}, {"after", array(after)}, {"last", array(last)}}));
 }
 
 std::vector<std::string> key_texts(const text_row& row, std::size_t count) {

@@ -12,14 +12,14 @@ namespace {
 
 struct exclusion {
   std::string key;
-  const data::java_pattern* pattern;
+  const values::java_pattern* pattern;
   bool is_of_columns;
 };
 
 std::vector<exclusion> list_exclusions(const capture_options& options) {
   std::vector<exclusion> out;
   const auto add = [&](const std::string& key, const pattern_list& patterns, bool is_of_columns) {
-    for (const data::java_pattern& one : patterns.patterns()) out.push_back({key, &one, is_of_columns});
+    for (const values::java_pattern& one : patterns.patterns()) out.push_back({key, &one, is_of_columns});
   };
   add("table.exclude.list", options.tables.excluded, false);
   add("column.exclude.list", options.columns.excluded, true);
@@ -50,7 +50,7 @@ std::string prove_mistake(const exclusion& of, std::span<const listed_column> al
   if (tables.ends_with('\\')) tables.remove_suffix(1);
   // A wildcard may be meant for tables that come later.
   if (tables.find_first_of("*+") != std::string_view::npos) return {};
-  const auto pattern = data::java_pattern::compile(tables);
+  const auto pattern = values::java_pattern::compile(tables);
   for (const listed_column& one : all) {
     if (pattern && pattern->matches(one.table.text()).value_or(false) && is_captured(one)) {
       return "The table " + one.table.text() + " has no such column. If it was renamed, its data is no longer hidden";
@@ -82,7 +82,7 @@ result<void> exclusion_check::run(const capture_options& options, std::span<cons
     std::string text = subject + (one.is_of_columns ? " matches no column" : " matches no table");
     if (const std::string proof = prove_mistake(one, all, options); !proof.empty()) {
       text += ". " + proof;
-      if (options.all.flag(data::opt_in::strict_masks)) {
+      if (options.all.flag(values::opt_in::strict_masks)) {
         return fatal(text + ". To go on regardless, set moldau.strict.masks=false");
       }
     }

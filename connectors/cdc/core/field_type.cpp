@@ -69,7 +69,7 @@ schema scalar_schema(const field_type& type, const type_modes& modes) {
     case field_kind::omitted:
     case field_kind::text: {
       const schema text = labelled_schema(type, schema_type::string);
-      return type.postgres_type.empty() ? text : text.parameter(data::postgres_type_parameter, type.postgres_type);
+      return type.postgres_type.empty() ? text : text.parameter(values::postgres_type_parameter, type.postgres_type);
     }
     case field_kind::boolean:
       return schema::boolean();
@@ -166,7 +166,7 @@ void append_digits(std::string& to, std::int64_t number, std::size_t width) {
 }
 
 void append_iso_date(std::string& to, std::int64_t days) {
-  const data::civil_date date = data::to_civil(days);
+  const values::civil_date date = values::to_civil(days);
   if (date.year < 0 || date.year > 9999) to += date.year < 0 ? '-' : '+';
   append_digits(to, std::abs(date.year), 4);
   to += '-';
@@ -192,9 +192,9 @@ value iso_timestamp(std::int64_t us, int digits) {
   if (sql::is_infinite(us)) return us > 0 ? "infinity" : "-infinity";
   std::string out;
   out.reserve(32);
-  append_iso_date(out, data::floor_div(us, sql::us_per_day));
+  append_iso_date(out, values::floor_div(us, sql::us_per_day));
   out += 'T';
-  append_iso_time(out, data::floor_mod(us, sql::us_per_day), digits);
+  append_iso_time(out, values::floor_mod(us, sql::us_per_day), digits);
   out += 'Z';
   return out;
 }
@@ -228,7 +228,7 @@ result<value> timestamp_in_unit(std::int64_t us, time_unit unit) {
     if (!__builtin_mul_overflow(us, 1000, &ns)) return value(ns);
     return unconvertible(sql::timestamp_text(us), "set time.precision.mode=microseconds");
   }
-  std::int64_t ms = data::floor_div(us, 1000);
+  std::int64_t ms = values::floor_div(us, 1000);
   if (sql::is_infinite(us)) ms = us > 0 ? sql::infinity_ms : sql::minus_infinity_ms;
   return unit == time_unit::connect ? value::timestamp(ms) : value(ms);
 }
@@ -339,7 +339,7 @@ value field_converter::from_bytes(std::string_view bytes) const {
     }
     return out;
   }
-  data::append_base64(out, as_bytes(bytes));
+  values::append_base64(out, as_bytes(bytes));
   if (modes_.binary == binary_mode::base64_url_safe) {
     std::ranges::replace(out, '+', '-');
     std::ranges::replace(out, '/', '_');

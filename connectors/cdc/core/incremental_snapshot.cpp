@@ -22,7 +22,7 @@ constexpr std::chrono::milliseconds chunk_retry_interval{100};
 constexpr std::chrono::seconds first_wait_report{10};
 
 std::string key_identity(const value& key) {
-  return data::to_json(value::array(key.items()));
+  return values::to_json(value::array(key.items()));
 }
 
 /// Equal for two versions of a table whose records can replace one another.
@@ -40,7 +40,7 @@ std::string record_shape(const captured_table& table) {
 
 result<value> stored_list(const value& offset, std::string_view key) {
   if (offset[key].is_null()) return value();
-  result<value> out = data::parse_json(offset[key].text());
+  result<value> out = values::parse_json(offset[key].text());
   if (out && out->kind() == value_kind::array) return out;
   if (key == requests_key && !offset[key].text().starts_with('[')) {
     // Debezium 1 separates the tables' names by commas.
@@ -66,7 +66,7 @@ result<std::vector<table_names>> list_table_names(chunk_source& source, const ca
 }
 
 value stored_json(const std::vector<value>& items) {
-  return items.empty() ? value() : value(data::to_json(value::array(items)));
+  return items.empty() ? value() : value(values::to_json(value::array(items)));
 }
 
 }  // namespace
@@ -189,7 +189,7 @@ result<void> incremental_snapshot::execute_signals() {
   while (!signals_.empty()) {
     if (const result<void> done = execute(signals_.front()); !done) {
       if (done.error().retriable()) return done;
-      setup_.context.log(severity::error, "The signal " + data::to_json(signals_.front()["id"]) + " is ignored. " +
+      setup_.context.log(severity::error, "The signal " + values::to_json(signals_.front()["id"]) + " is ignored. " +
                                               done.error().message);
     }
     signals_.pop_front();
@@ -217,7 +217,7 @@ result<void> incremental_snapshot::execute(const value& signal) {
     MOLDAU_TRY_ASSIGN(const std::vector<table_names> captured, list_table_names(*source_, setup_.options));
     MOLDAU_TRY_ASSIGN(const requested_tables order, parse_execute_signal(data, captured));
     if (!order.unmatched.empty()) {
-      setup_.warn("These names in the signal " + data::to_json(signal["id"]) +
+      setup_.warn("These names in the signal " + values::to_json(signal["id"]) +
                   " match no table that is captured and requested: " + join(order.unmatched));
     }
     requests_.insert(requests_.end(), order.requests.begin(), order.requests.end());
@@ -322,7 +322,7 @@ void incremental_snapshot::send_row(held_row& row, const value& offset) {
   const captured_table& table = *chunk_->table;
   record& sent = writer_.add_read(table, table.key_of(row.values), table.value_of(row.values), chunk_->source, offset);
   if (requests_.front().is_marked_as_resent)
-    sent.headers.push_back({std::string(data::resent_header), schema::string(), "true"});
+    sent.headers.push_back({std::string(values::resent_header), schema::string(), "true"});
   row.values.clear();
   ++sent_count_;
 }

@@ -14,7 +14,7 @@ constexpr std::size_t keyed_tables_max = 2000;
 std::string key_schema_text(const schema& type) {
   const schema_parts parts = type.parts();
   std::string out = std::to_string(static_cast<int>(parts.type)) + parts.name + (parts.is_optional ? "?" : "!");
-  if (parts.default_value) out += data::to_json(*parts.default_value);
+  if (parts.default_value) out += values::to_json(*parts.default_value);
   for (const auto& [name, text] : parts.parameters) out += name + "=" + text;
   for (const auto& [name, field] : parts.fields) out += name + "(" + key_schema_text(field) + ")";
   return parts.items ? out + key_schema_text(parts.items) : out;

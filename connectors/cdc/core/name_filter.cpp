@@ -19,7 +19,7 @@ result<pattern_list> pattern_list::compile(std::string_view text) {
   pattern_list out;
   for (const std::string& one : parts) {
     if (trim(one).empty()) continue;
-    MOLDAU_TRY_ASSIGN(auto pattern, data::java_pattern::compile("(?i)" + std::string(trim(one))));
+    MOLDAU_TRY_ASSIGN(auto pattern, values::java_pattern::compile("(?i)" + std::string(trim(one))));
     out.patterns_.push_back(std::move(pattern));
   }
   return out;

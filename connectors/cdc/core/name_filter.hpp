@@ -14,13 +14,13 @@ class pattern_list {
   [[nodiscard]] static result<pattern_list> compile(std::string_view text);
 
   [[nodiscard]] bool empty() const { return patterns_.empty(); }
-  [[nodiscard]] const std::vector<data::java_pattern>& patterns() const { return patterns_; }
+  [[nodiscard]] const std::vector<values::java_pattern>& patterns() const { return patterns_; }
   /// The index of the first expression that matches. Errors: a match exceeded its limits.
   [[nodiscard]] result<std::optional<std::size_t>> find(std::string_view name) const;
   [[nodiscard]] result<bool> matches(std::string_view name) const;
 
  private:
-  std::vector<data::java_pattern> patterns_;
+  std::vector<values::java_pattern> patterns_;
 };
 
 /// A pair of settings such as `table.include.list` and `table.exclude.list`.

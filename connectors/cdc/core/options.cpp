@@ -265,7 +265,7 @@ result<capture_options> capture_options::from(const settings& with, std::string_
                .has_hstore_maps = is_set_to(all, "hstore.handling.mode", "map")};
   out.schema_names = chosen<name_adjustment>(all, "schema.name.adjustment.mode", adjustment_choices);
   out.field_names = chosen<name_adjustment>(all, "field.name.adjustment.mode", adjustment_choices);
-  out.placeholder = data::value_placeholder(all.text("unavailable.value.placeholder"));
+  out.placeholder = values::value_placeholder(all.text("unavailable.value.placeholder"));
   out.snapshot = std::min(chosen<snapshot_mode>(all, "snapshot.mode", snapshot_choices), snapshot_mode::no_data);
   for (const std::string& one : all.list("skipped.operations")) {
     if (one != "none") out.skipped_operations += one;

@@ -43,7 +43,7 @@ struct capture_options {
   type_modes modes;
   name_adjustment schema_names = name_adjustment::none;
   name_adjustment field_names = name_adjustment::none;
-  data::value_placeholder placeholder;
+  values::value_placeholder placeholder;
   snapshot_mode snapshot = snapshot_mode::initial;
   pattern_list snapshot_tables;
   /// The letters of `skipped.operations`.

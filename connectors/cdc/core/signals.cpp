@@ -72,7 +72,7 @@ result<value> signal_data(const value& signal) {
   value out = signal["data"];
   if (out.kind() == value_kind::string) {
     if (trim(out.text()).empty()) return value();
-    MOLDAU_TRY_ASSIGN(out, data::parse_json(out.text()));
+    MOLDAU_TRY_ASSIGN(out, values::parse_json(out.text()));
   }
   if (!out.is_null() && out.kind() != value_kind::map) return fatal("Its data must be a JSON object");
   if (!out["type"].is_null() && !equals_without_case(out["type"].text(), "incremental")) {
@@ -130,7 +130,7 @@ result<std::vector<value>> signal_file::read() {
     ++number;
     const std::string_view line = trim(take_until(rest, '\n'));
     if (line.empty()) continue;
-    const value one = data::parse_json(line).value_or(value());
+    const value one = values::parse_json(line).value_or(value());
     if (one["type"].text().empty() || one["id"].is_null()) {
       return fatal("Line " + std::to_string(number) + " of " + path_ + " is no JSON object with an id and a type");
     }

@@ -9,7 +9,7 @@ bool has_plain_placeholder(const field_type& type) {
          (type.kind == field_kind::text && (!type.is_array || type.logical_name.empty()));
 }
 
-value placeholder_for(const field_converter& converter, const data::value_placeholder& placeholder) {
+value placeholder_for(const field_converter& converter, const values::value_placeholder& placeholder) {
   const std::string& text = placeholder.text();
   const field_type& type = converter.type();
   if (type.is_array && type.kind >= field_kind::int16 && type.kind <= field_kind::float64) {

@@ -8,7 +8,7 @@ namespace moldau::connectors::cdc {
 /// Whether consumers expect the placeholder in such a field: text, bytes, and plain arrays of them.
 [[nodiscard]] bool has_plain_placeholder(const field_type& type);
 /// The placeholder as a value of that field; null if the type has none.
-[[nodiscard]] value placeholder_for(const field_converter& converter, const data::value_placeholder& placeholder);
+[[nodiscard]] value placeholder_for(const field_converter& converter, const values::value_placeholder& placeholder);
 
 /// A row as the table has it now.
 struct stored_row {

@@ -106,7 +106,7 @@ std::vector<connect::config_mistake> postgres_source::check(const settings& with
   const auto to = postgres_access(with);
   add_setting_mistakes(out, with, definition(), !options ? &options.error() : !to ? &to.error() : nullptr);
   if (!to || !with.has("database.hostname") || !with.has("database.user") || !with.has("database.dbname")) return out;
-  if (const auto done = postgres_session::try_login(*to); !done && !data::opt_in::waits_out(with, done.error())) {
+  if (const auto done = postgres_session::try_login(*to); !done && !values::opt_in::waits_out(with, done.error())) {
     out.push_back({"database.hostname", "Could not connect: " + done.error().message});
   }
   return out;

@@ -243,7 +243,7 @@ class postgres_stream final : public change_reader, private change_position {
     if (!at_.xid || visible_xid_ == at_.xid) return {};
     const steady_time started = steady_now();
     std::chrono::seconds report_after(10);
-    for (std::int64_t pause_ms = 1;; pause_ms = data::backoff_ms(pause_ms, 1, idle_wait_ms)) {
+    for (std::int64_t pause_ms = 1;; pause_ms = values::backoff_ms(pause_ms, 1, idle_wait_ms)) {
       MOLDAU_TRY_ASSIGN(const text_rows rows,
                         control_->query("SELECT txid_current_snapshot(), strpos(names, '*') > 0 OR strpos(names, "
                                         "lower(current_setting('application_name'))) > 0 FROM "

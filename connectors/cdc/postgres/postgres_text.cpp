@@ -114,7 +114,7 @@ result<value> hstore_from_text(std::string_view text, bool as_map) {
   }
   if (as_map) return value::map(entries);
   std::string json;
-  if (!data::append_json(json, value::map(entries))) return bad_data("holds text that isn't UTF-8");
+  if (!values::append_json(json, value::map(entries))) return bad_data("holds text that isn't UTF-8");
   return value(json);
 }
 

@@ -19,8 +19,8 @@ TEST_F(IncrementalSnapshot, ContinuesWithExactlyTheNextRowFromEveryOffset) {
   EXPECT_EQ(shown(all)[1], R"(t_1 r {"k\"":"a'","id":10})");
   EXPECT_EQ(all[0].value["source"]["snapshot"].text(), "incremental");
   for (auto sent = all.begin(); sent != all.end(); ++sent) {
-    start(config_, or_throw(data::parse_json(data::to_json(sent->source_offset))));
-    ASSERT_EQ(shown(finish()), shown({sent + 1, all.end()})) << data::to_json(sent->source_offset);
+    start(config_, or_throw(values::parse_json(values::to_json(sent->source_offset))));
+    ASSERT_EQ(shown(finish()), shown({sent + 1, all.end()})) << values::to_json(sent->source_offset);
   }
 }
 

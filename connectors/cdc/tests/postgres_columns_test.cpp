@@ -11,7 +11,7 @@ TEST_F(PostgresCapture, FieldsOutsideTheKeyCanBeOptionalAndVarbitsKeepTheirLengt
       "INSERT INTO t (id, v, one, list) VALUES (1, '0010', '', '{01,1}')");
   start({{"all.fields.optional", "true"}, {"varbit.handling.mode", "string"}});
   const value row = snapshot().at(0).value["after"];
-  EXPECT_EQ(data::to_json(row), R"({"id":1,"n":1,"v":"0010","one":"","list":["01","1"]})");
+  EXPECT_EQ(values::to_json(row), R"({"id":1,"n":1,"v":"0010","one":"","list":["01","1"]})");
   for (std::size_t i = 0; i < row.items().size(); ++i) EXPECT_EQ(row.type().field_type(i).is_optional(), i > 0);
   EXPECT_THAT(worker_.lines, testing::Not(Contains(HasSubstr("is a varbit"))));
 }
@@ -45,8 +45,8 @@ TEST_F(PostgresCapture, ARequiredFieldHasItsColumnsConstantDefault) {
   start({{"decimal.handling.mode", "string"}});
   const value row = snapshot().at(0).value["after"];
   for (std::size_t i = 0; i < 9; ++i) {
-    EXPECT_EQ(data::to_json(row.type().field_type(i).default_value().value_or(value())),
-              i < 6 ? data::to_json(row.items()[i]) : "null")
+    EXPECT_EQ(values::to_json(row.type().field_type(i).default_value().value_or(value())),
+              i < 6 ? values::to_json(row.items()[i]) : "null")
         << row.type().field_name(i);
   }
 }

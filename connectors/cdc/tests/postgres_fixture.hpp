@@ -126,7 +126,7 @@ class PostgresCapture : public testing::Test {
       const value& row = one.value["after"].is_null() ? one.key : one.value["after"];
       const std::string what = one.value.is_null() ? "tombstone" : std::string(one.value["op"].text());
       out.push_back(one.topic.substr(one.topic.rfind('.') + 1) + " " + what + std::string(one.value["status"].text()) +
-                    " " + data::to_json(row));
+                    " " + values::to_json(row));
     }
     return out;
   }

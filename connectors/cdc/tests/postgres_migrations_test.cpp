@@ -17,7 +17,8 @@ TEST_F(PostgresCapture, ARequiredFieldKeepsTheDefaultThatAMigrationHasDropped) {
   start();
   const value row = snapshot().at(0).value["after"];
   for (std::size_t i = 1; i < 8; ++i) {
-    EXPECT_EQ(data::to_json(row.type().field_type(i).default_value().value_or(value())), data::to_json(row.items()[i]));
+    EXPECT_EQ(values::to_json(row.type().field_type(i).default_value().value_or(value())),
+              values::to_json(row.items()[i]));
   }
   EXPECT_THAT(worker_.lines, Contains(HasSubstr("public.t.h is a varbit")));
 }
@@ -45,7 +46,7 @@ TEST_F(PostgresCapture, AChangeKeepsItsKeyWhenTheKeyColumnHasBeenRenamedSince) {
   start();
   snapshot();
   run("INSERT INTO t VALUES (0, 1); ALTER TABLE t RENAME id TO number");
-  EXPECT_EQ(data::to_json(changes().at(0).key), R"({"id":1})");
+  EXPECT_EQ(values::to_json(changes().at(0).key), R"({"id":1})");
 }
 
 TEST_F(IncrementalSnapshot, AMigrationThatBypassesTheLogIsReportedOrReadOnce) {

@@ -28,9 +28,9 @@ TEST_F(PostgresCapture, ContinuesWithExactlyTheNextRecordFromEveryOffset) {
   ASSERT_EQ(all.size(), 18U) << testing::PrintToString(shown(all));
   for (auto sent = all.begin(); sent != all.end(); ++sent) {
     // Through JSON, as the worker stores it.
-    start(config, or_throw(data::parse_json(data::to_json(sent->source_offset))));
+    start(config, or_throw(values::parse_json(values::to_json(sent->source_offset))));
     const std::vector<record> rest = read_to_marker(marker);
-    ASSERT_EQ(shown(rest), shown({sent + 1, all.end()})) << data::to_json(sent->source_offset);
+    ASSERT_EQ(shown(rest), shown({sent + 1, all.end()})) << values::to_json(sent->source_offset);
     for (std::size_t i = 0; i < rest.size(); ++i) {
       const record& first_time = *(sent + 1 + static_cast<std::ptrdiff_t>(i));
       EXPECT_EQ(rest[i].value["transaction"], first_time.value["transaction"]);
@@ -62,7 +62,7 @@ TEST_F(PostgresCapture, RowsThatShareADeferrableKeyAreNotLostWhereverTheTaskRest
     start({}, sent->source_offset);
     std::vector<record> resumed(all.begin(), sent + 1);
     std::ranges::copy(read_to_marker(marker), std::back_inserter(resumed));
-    ASSERT_EQ(applied_by_key(resumed), applied_by_key(all)) << data::to_json(sent->source_offset);
+    ASSERT_EQ(applied_by_key(resumed), applied_by_key(all)) << values::to_json(sent->source_offset);
   }
 }
 

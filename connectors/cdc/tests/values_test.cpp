@@ -16,7 +16,7 @@ namespace {
 
 std::string json_of(std::string_view text, field_type type, const type_modes& modes = {}, const text_form& form = {}) {
   const auto converted = from_postgres_text(text, {std::move(type), modes}, form);
-  return converted ? data::to_json(*converted) : "refused";
+  return converted ? values::to_json(*converted) : "refused";
 }
 
 TEST(CaptureValues, DecimalsOfEveryLengthKeepTheirDigits) {
@@ -77,7 +77,7 @@ TEST(UnwrapTransform, EachModeTreatsADeleteAndItsTombstone) {
     std::string out;
     for (const record& in : {change_of("d", row, {}), record{.topic = "p.t"}}) {
       const auto made = transformed<unwrap_transform>(config, in).value();
-      out += !made ? "- " : !made->value_schema ? "tombstone " : data::to_json(made->value) + " ";
+      out += !made ? "- " : !made->value_schema ? "tombstone " : values::to_json(made->value) + " ";
     }
     return out;
   };
@@ -112,7 +112,7 @@ TEST(OutboxTransform, PlacesColumnsAndKeepsAPayloadThatNoSchemaHolds) {
   EXPECT_EQ(placed.partition, 3);
   EXPECT_EQ(placed.timestamp_ms, 9);
   EXPECT_EQ(placed.value_schema.name(), "p.t.order.Value");
-  EXPECT_EQ(data::to_json(placed.value), R"({"payload":"text","number":3})");
+  EXPECT_EQ(values::to_json(placed.value), R"({"payload":"text","number":3})");
   EXPECT_FALSE(routed({{"route.tombstone.on.empty.payload", "true"}}, " ").value_schema);
   for (const char* const payload : {R"({"a":[1,"x"]})", R"({"a":123456789012345678901234567890})", "{", "1"}) {
     EXPECT_EQ(routed({{"table.expand.json.payload", "true"}}, payload).value, value(payload));

@@ -103,7 +103,7 @@ class json_expander {
 }  // namespace
 
 result<connect::typed_value> expand_json(std::string_view text, const std::string& name, const json_expansion& how) {
-  MOLDAU_TRY_ASSIGN(const value document, data::parse_json(text));
+  MOLDAU_TRY_ASSIGN(const value document, values::parse_json(text));
   if (document.kind() != value_kind::map && document.kind() != value_kind::array) {
     return bad_data("it is neither an object nor an array");
   }

@@ -34,7 +34,7 @@ std::unexpected<error> refuse_outbox_update(const settings& with, const std::str
 
 config_definition outbox_transform::definition() {
   connect::config_key pattern = text_key("route.topic.regex", "(?<routedByValue>.*)", "Matches that column's value");
-  pattern.check = data::check_java_pattern;
+  pattern.check = values::check_java_pattern;
   return {
       text_key("table.field.event.id", "id", "The column that becomes the header id"),
       text_key("table.field.event.key", "aggregateid", "The column that becomes the key"),
@@ -74,7 +74,7 @@ result<void> outbox_transform::configure(const settings& with) {
     }
     placements_.push_back(std::move(one));
   }
-  MOLDAU_TRY_ASSIGN(topic_pattern_, data::java_pattern::compile(with.text("route.topic.regex")));
+  MOLDAU_TRY_ASSIGN(topic_pattern_, values::java_pattern::compile(with.text("route.topic.regex")));
   expansion_ = {.keeps_nulls = is_set_to(with, "table.json.payload.null.behavior", "optional_bytes"),
                 .keeps_empty_arrays = is_set_to(with, "table.json.payload.empty.array.behavior", "optional_string")};
   if (is_set_to(with, "field.name.adjustment.mode", "avro")) expansion_.names = name_adjustment::avro;
@@ -96,9 +96,9 @@ result<std::int64_t> outbox_transform::event_time_ms(const value& envelope) cons
   if (time.value.is_null()) return envelope["ts_ms"].integer();
   const std::string_view name = time.schema.name();
   if (name == "io.debezium.time.Timestamp" || name == connect::timestamp_name) return time.value.integer();
-  if (name == "io.debezium.time.MicroTimestamp") return data::floor_div(time.value.integer(), 1000);
-  if (name == "io.debezium.time.NanoTimestamp") return data::floor_div(time.value.integer(), 1'000'000);
-  if (const auto us = sql::parse_timestamp_us(time.value.text())) return data::floor_div(*us, 1000);
+  if (name == "io.debezium.time.MicroTimestamp") return values::floor_div(time.value.integer(), 1000);
+  if (name == "io.debezium.time.NanoTimestamp") return values::floor_div(time.value.integer(), 1'000'000);
+  if (const auto us = sql::parse_timestamp_us(time.value.text())) return values::floor_div(*us, 1000);
   return bad_data(std::string(key) + " names a column that holds no timestamp");
 }
 
@@ -114,9 +114,9 @@ connect::typed_value outbox_transform::expanded(connect::typed_value payload) {
   if (!settings_.flag("table.expand.json.payload") || payload.value.kind() != value_kind::string) return payload;
   // A schema has no place for nulls and empty arrays, and gives all items of an array the same fields and types.
   constexpr std::string_view has_schemas = "value.converter.schemas.enable";
-  if (settings_.flag(data::opt_in::typed_values) && settings_.has(has_schemas) && !settings_.flag(has_schemas) &&
+  if (settings_.flag(values::opt_in::typed_values) && settings_.has(has_schemas) && !settings_.flag(has_schemas) &&
       std::ranges::count(placements_, "envelope", &placement::place) == 0) {
-    const auto document = data::parse_json(payload.value.text());
+    const auto document = values::parse_json(payload.value.text());
     if (!document || (document->kind() != value_kind::map && document->kind() != value_kind::array)) return payload;
     return {.value = *document};
   }

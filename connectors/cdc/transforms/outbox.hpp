@@ -31,7 +31,7 @@ class outbox_transform final : public connect::transform {
 
   settings settings_;
   std::vector<placement> placements_;
-  data::java_pattern topic_pattern_;
+  values::java_pattern topic_pattern_;
   json_expansion expansion_;
   std::vector<schema> recent_schemas_;
 };

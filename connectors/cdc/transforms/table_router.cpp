@@ -10,11 +10,11 @@ namespace moldau::connectors::cdc {
 config_definition table_router::definition() {
   connect::config_key topics = text_key("topic.regex", std::nullopt, "Matches the whole names of the topics to route");
   topics.is_required = true;
-  topics.check = data::check_java_pattern;
+  topics.check = values::check_java_pattern;
   connect::config_key replacement = text_key("topic.replacement", std::nullopt, "The new topic, with $1 for a group");
   replacement.is_required = true;
   connect::config_key tables = text_key("key.field.regex", std::nullopt, "Matches the original topic");
-  tables.check = data::check_java_pattern;
+  tables.check = values::check_java_pattern;
   return {
       std::move(topics),
       std::move(replacement),
@@ -31,7 +31,7 @@ config_definition table_router::definition() {
 result<void> table_router::configure(const settings& with) {
   settings_ = with;
   if (trim(with.text("topic.replacement")).empty()) return fatal("topic.replacement must name a topic");
-  MOLDAU_TRY_ASSIGN(topics_, data::java_pattern::compile(with.text("topic.regex")));
+  MOLDAU_TRY_ASSIGN(topics_, values::java_pattern::compile(with.text("topic.regex")));
   if (with.flag("key.enforce.uniqueness")) {
     key_field_ = trim(with.text("key.field.name"));
     if (key_field_.empty()) return fatal("key.field.name must name a field");
@@ -41,7 +41,7 @@ result<void> table_router::configure(const settings& with) {
     return fatal("key.field.regex and key.field.replacement need each other");
   }
   if (!tables.empty()) {
-    MOLDAU_TRY_ASSIGN(tables_, data::java_pattern::compile(tables));
+    MOLDAU_TRY_ASSIGN(tables_, values::java_pattern::compile(tables));
   }
   if (is_set_to(with, "schema.name.adjustment.mode", "avro")) schema_names_ = name_adjustment::avro;
   if (is_set_to(with, "schema.name.adjustment.mode", "avro_unicode")) schema_names_ = name_adjustment::avro_unicode;

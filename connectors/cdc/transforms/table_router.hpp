@@ -35,8 +35,8 @@ class table_router final : public connect::transform {
   void rename_envelope(route& to, record& one) const;
 
   settings settings_;
-  data::java_pattern topics_;
-  std::optional<data::java_pattern> tables_;
+  values::java_pattern topics_;
+  std::optional<values::java_pattern> tables_;
   /// Empty: keys get no new field.
   std::string key_field_;
   name_adjustment schema_names_ = name_adjustment::none;

@@ -162,8 +162,8 @@ bool is_same_scalar(std::string_view type, const value& given, const value& stor
   if (given.is_null() || stored.is_null()) return given.is_null() && stored.is_null();
   const bool is_text = given.kind() == value_kind::string || given.kind() == value_kind::bytes;
   std::string text(is_text ? as_text(given.bytes()) : "");
-  if (!is_text && !data::append_json(text, given)) return false;
-  if (type.contains("String")) return data::to_base64(as_bytes(text)) == stored.text();
+  if (!is_text && !values::append_json(text, given)) return false;
+  if (type.contains("String")) return values::to_base64(as_bytes(text)) == stored.text();
   if (given.kind() == value_kind::boolean || text == "true") text = text == "true" ? "1" : "0";
   if (type.contains("Date32") && text == "2024-02-29") text = "19782";
   if (type.contains("Float") && (given.kind() == value_kind::float32 || given.kind() == value_kind::float64)) {
@@ -221,12 +221,12 @@ TEST_F(AgainstClickHouse, GeneratedValuesAreReadBackUnchangedOrRefused) {
     for (int i = 0; i < 10; ++i) {
       given.push_back(random.scalar());
       given.push_back(random.any());
-      given.push_back(data::parse_record_json(random.number_text()).value());
+      given.push_back(values::parse_record_json(random.number_text()).value());
     }
   });
-  given.push_back(data::parse_record_json("0.10000000000000001").value());
-  given.push_back(data::parse_record_json("[1.50,1e3]").value());
-  given.push_back(data::parse_record_json(R"({"a":1.50})").value());
+  given.push_back(values::parse_record_json("0.10000000000000001").value());
+  given.push_back(values::parse_record_json("[1.50,1e3]").value());
+  given.push_back(values::parse_record_json(R"({"a":1.50})").value());
   given.push_back(value::date(-1));
   given.emplace_back(true);
   std::vector<record> records;
@@ -248,7 +248,8 @@ TEST_F(AgainstClickHouse, GeneratedValuesAreReadBackUnchangedOrRefused) {
       const std::int64_t id = row.items()[0].integer();
       const value& one = given.at(static_cast<std::size_t>(id));
       EXPECT_TRUE(seen.insert(id).second);
-      ASSERT_TRUE(is_same_value(type, one, row.items()[1])) << data::to_json(one) << " became " << data::to_json(row);
+      ASSERT_TRUE(is_same_value(type, one, row.items()[1]))
+          << values::to_json(one) << " became " << values::to_json(row);
     }
     EXPECT_EQ(seen.size(), given.size());
   }

@@ -13,7 +13,7 @@
 namespace moldau::connectors::clickhouse {
 
 inline connect::value json(std::string_view text) {
-  return data::parse_json(text).value();
+  return values::parse_json(text).value();
 }
 
 inline connect::record row_at(std::int64_t offset, const connect::value& content, const std::string& table = "t") {

@@ -56,7 +56,7 @@ TEST(RowBinary, RefusesValuesThatWouldChange) {
   for (const auto& [type, values] : cases) {
     for (const value& one : values) {
       std::string bytes;
-      EXPECT_FALSE(append_value(bytes, parse_type(type), one)) << type << " took " << data::to_json(one);
+      EXPECT_FALSE(append_value(bytes, parse_type(type), one)) << type << " took " << values::to_json(one);
     }
   }
 }
@@ -204,7 +204,7 @@ TEST(RowWriter, GeneratedValuesGiveWholeRowsOrAreRefused) {
         const auto done = writer.append(bytes, row, unknown);
         std::string_view rest = bytes;
         for (std::size_t i = 0; done && i < columns.size(); ++i) skip_value(rest, columns[i].type);
-        EXPECT_EQ(rest, "") << columns[0].type.name << " with " << data::to_json(row);
+        EXPECT_EQ(rest, "") << columns[0].type.name << " with " << values::to_json(row);
         EXPECT_TRUE(done || done.error().code == errc::invalid_record);
         written += done ? 1U : 0U;
       }

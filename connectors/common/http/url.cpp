@@ -37,15 +37,15 @@ std::string server_of(std::string_view url) {
 }
 
 std::string url_part(std::string_view name) {
-  return data::percent_encode(name);
+  return values::percent_encode(name);
 }
 
 std::string url_path(std::string_view path) {
-  return data::percent_encode(path, "-._~/");
+  return values::percent_encode(path, "-._~/");
 }
 
 std::string form_decoded(std::string_view text) {
-  return data::percent_decode(text, true);
+  return values::percent_decode(text, true);
 }
 
 std::string url_query(std::vector<std::pair<std::string, std::string>> parameters) {

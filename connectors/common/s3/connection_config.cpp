@@ -121,7 +121,7 @@ void read_encryption(const connect::settings& with, s3_options& to, mistakes& ou
     if (!kms_key.empty()) to.creation_headers.emplace_back(header + "-aws-kms-key-id", kms_key);
     return;
   }
-  const auto key = data::from_base64(customer_key);
+  const auto key = values::from_base64(customer_key);
   if (!key || key->size() != 32 || algorithm == "aws:kms") {
     return refuse(out, "s3.sse.customer.key", "must be 32 bytes in base64, and can't be combined with aws:kms");
   }
@@ -189,7 +189,7 @@ mistakes try_connection(const connect::settings& with, s3_options options, const
   options.http.request_timeout_ms = validation_timeout_ms;
   s3_client client(std::move(options), nullptr);
   const auto listed = client.list(prefix, "", 1);
-  if (listed || data::opt_in::waits_out(with, listed.error())) return {};
+  if (listed || values::opt_in::waits_out(with, listed.error())) return {};
   return {{client.suspect_key(), listed.error().message}};
 }
 

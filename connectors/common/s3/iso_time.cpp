@@ -41,7 +41,7 @@ std::optional<std::int64_t> parse_iso_time(std::string_view text) {
   const std::int64_t year = in.number(4, 9999);
   const std::int64_t month = in.number_after("-", 12);
   const std::int64_t day = in.number_after("-", 31);
-  const std::int64_t days = data::to_days(year, month, day);
+  const std::int64_t days = values::to_days(year, month, day);
   std::int64_t ms = 0;
   if (in.take("Tt ")) {
     ms = in.number(2, 23) * 3'600'000;
@@ -56,9 +56,9 @@ std::optional<std::int64_t> parse_iso_time(std::string_view text) {
       if (in.take(":") || in.has_digit()) ms -= sign * in.number(2, 59) * 60'000;
     }
   }
-  const data::civil_date date{year, static_cast<unsigned>(month), static_cast<unsigned>(day)};
-  if (!in.is_valid || !in.rest.empty() || data::to_civil(days) != date) return std::nullopt;
-  return days * data::ms_per_day + ms;
+  const values::civil_date date{year, static_cast<unsigned>(month), static_cast<unsigned>(day)};
+  if (!in.is_valid || !in.rest.empty() || values::to_civil(days) != date) return std::nullopt;
+  return days * values::ms_per_day + ms;
 }
 
 }  // namespace moldau::connectors::s3

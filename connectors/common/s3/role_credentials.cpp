@@ -64,7 +64,7 @@ result<credentials> checked_credentials(credentials found, std::string_view expi
 }
 
 result<credentials> credentials_from_json(const std::string& body, const std::string& service) {
-  const connect::value json = data::parse_json(body).value_or(connect::value());
+  const connect::value json = values::parse_json(body).value_or(connect::value());
   if (const std::string_view code = json["Code"].text(); !code.empty() && code != "Success") {
     return connect::retriable("The response of " + service + " has the code " + std::string(code));
   }

@@ -75,7 +75,7 @@ std::string md5_base64(std::string_view bytes) {
   if (EVP_Digest(bytes.data(), bytes.size(), hash.data(), nullptr, EVP_md5(), nullptr) != 1) {
     throw std::runtime_error("OpenSSL doesn't offer MD5");
   }
-  return data::to_base64(std::as_bytes(std::span(hash)));
+  return values::to_base64(std::as_bytes(std::span(hash)));
 }
 
 std::unique_ptr<object_store> make_s3_client(const s3_options& options, const connect::worker_context* context) {
@@ -202,7 +202,7 @@ result<http_response> s3_client::send(const call& what) {
   for (std::int64_t attempt = 0;; ++attempt) {
     auto out = send_once(what);
     if (out || !out.error().retriable() || context_ == nullptr || attempt >= options_.retries) return out;
-    const std::int64_t most = data::backoff_ms(options_.backoff_ms, attempt, backoff_max_ms);
+    const std::int64_t most = values::backoff_ms(options_.backoff_ms, attempt, backoff_max_ms);
     if (!context_->wait_ms(std::uniform_int_distribution<std::int64_t>(most / 2, most)(random))) return out;
   }
 }

@@ -11,7 +11,7 @@
 /// Dates and times between the databases' text and numbers, in the calendar that ISO 8601 uses also before 1582.
 namespace moldau::connectors::sql {
 
-using data::time_zone;
+using values::time_zone;
 
 inline constexpr std::int64_t us_per_day = 86'400'000'000;
 /// PostgreSQL's `infinity` and `-infinity` among times in microseconds.

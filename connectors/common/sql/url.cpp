@@ -26,8 +26,8 @@ result<void> read_parameters(std::string_view text, database_url& to) {
     text.remove_prefix(std::min(text.size(), one.size() + 1));
     if (one.empty()) continue;
     const auto equals = one.find('=');
-    const std::string name = data::percent_decode(one.substr(0, equals));
-    const std::string given = equals == std::string_view::npos ? "" : data::percent_decode(one.substr(equals + 1));
+    const std::string name = values::percent_decode(one.substr(0, equals));
+    const std::string given = equals == std::string_view::npos ? "" : values::percent_decode(one.substr(equals + 1));
     const bool is_password = lower_case(name).contains("password");
     if (!is_password && hides_password(given)) return fatal(misplaced_password);
     if (given.contains('\0')) return fatal("has a zero byte in a parameter");
@@ -110,13 +110,13 @@ result<database_url> parse_url(std::string_view text) {
   // Without hosts: jdbc:postgresql:database.
   if (!rest.starts_with("//")) {
     out.hosts.push_back({.host = "localhost", .port = default_port});
-    out.database = data::percent_decode(rest.starts_with('/') ? rest.substr(1) : rest);
+    out.database = values::percent_decode(rest.starts_with('/') ? rest.substr(1) : rest);
     return out;
   }
   rest.remove_prefix(2);
   const auto slash = rest.find('/');
   std::string_view hosts = rest.substr(0, slash);
-  if (slash != std::string_view::npos) out.database = data::percent_decode(rest.substr(slash + 1));
+  if (slash != std::string_view::npos) out.database = values::percent_decode(rest.substr(slash + 1));
   // The second case is a password with a slash in it.
   if (hosts.contains('@') || (rest.contains('@') && rest.find('/', rest.find('@')) != std::string_view::npos)) {
     return fatal("holds a user before the host, which these URLs don't have: use connection.user");

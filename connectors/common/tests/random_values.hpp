@@ -82,7 +82,7 @@ class random_values {
   /// A few values are nested more deeply than JSON allows.
   connect::value any() {
     connect::value out = nested(4);
-    const int levels = below(100) == 0 ? data::json_depth_max + 1 : 0;
+    const int levels = below(100) == 0 ? values::json_depth_max + 1 : 0;
     for (int i = 0; i < levels; ++i) out = connect::value::array({out});
     return out;
   }
@@ -151,9 +151,9 @@ void for_each_seed(Check check) {
 
 /// Parses JSON and writes it again. Fails the test if it isn't JSON.
 inline std::string as_json_reads(std::string_view json) {
-  const auto parsed = data::parse_json(json);
+  const auto parsed = values::parse_json(json);
   EXPECT_TRUE(parsed) << json;
-  return parsed ? data::to_json(*parsed) : "";
+  return parsed ? values::to_json(*parsed) : "";
 }
 
 }  // namespace moldau::connectors::test_support

@@ -35,7 +35,7 @@ std::vector<std::string> values_of(const std::string& type, std::uint64_t count,
   std::vector<std::string> out;
   for (std::uint64_t seed = 0; seed < count; ++seed) {
     const auto made = generator->next(seed);
-    out.push_back(made ? data::to_json((*made)["f"]) : made.error().message);
+    out.push_back(made ? values::to_json((*made)["f"]) : made.error().message);
   }
   return out;
 }
@@ -160,7 +160,7 @@ TEST(DatagenTask, ARestartContinuesWithTheSameRecordsAndStopsAtTheLimit) {
       const auto records = source.poll().value();
       for (const connect::record& one : records) {
         EXPECT_EQ(one.key, one.value["orderid"]);
-        out += data::to_json(one.value) + "\n";
+        out += values::to_json(one.value) + "\n";
         worker.store(one.source_partition, one.source_offset);
       }
     }

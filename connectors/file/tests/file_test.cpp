@@ -49,7 +49,7 @@ class FileConnector : public testing::Test {
       for (const record& one : *got) {
         worker_.store(one.source_partition, one.source_offset);
         if (one.topic.empty()) continue;
-        data::append_java_text(out, one.value);
+        values::append_java_text(out, one.value);
         out += "|";
       }
     }
@@ -744,8 +744,8 @@ TEST_F(FileConnector, TheSinkWritesGeneratedValuesOrRefusesThem) {
       for (const record& one : records) {
         const auto is_this = [&](const auto& refused) { return refused.first.offset == one.offset; };
         if (std::ranges::any_of(worker_.reported, is_this)) continue;
-        if (format == "text") data::append_java_text(expected, one.value);
-        EXPECT_TRUE(format == "text" || data::append_json(expected, one.value));
+        if (format == "text") values::append_java_text(expected, one.value);
+        EXPECT_TRUE(format == "text" || values::append_json(expected, one.value));
         expected += '\n';
       }
       std::ostringstream written;

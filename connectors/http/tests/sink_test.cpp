@@ -88,7 +88,7 @@ TEST_F(HttpSink, SendsLinesAndRefusesValuesThatWouldSplit) {
               {"batch.separator", "\n"},
               {"request.body.format", "string"},
               {"request.method", "put"}});
-  EXPECT_EQ(put({"a", *data::parse_json(R"({"n":12345678901234567890})"), "b\nc"}), "ok");
+  EXPECT_EQ(put({"a", *values::parse_json(R"({"n":12345678901234567890})"), "b\nc"}), "ok");
   EXPECT_THAT(accepted(), ElementsAre("PUT / a\n{\"n\":12345678901234567890}"));
   EXPECT_THAT(reported(), ElementsAre(2));
 }
@@ -145,7 +145,7 @@ TEST_F(HttpSink, GeneratedValuesArriveOrAreRefused) {
     for (std::size_t i = 0; i < values.size(); ++i) {
       if (!values[i].is_null() && std::ranges::count(refused, static_cast<std::int64_t>(i)) == 0) {
         expected += expected.empty() ? "" : ",";
-        ASSERT_TRUE(data::append_json(expected, values[i]));
+        ASSERT_TRUE(values::append_json(expected, values[i]));
       }
       const connect::record one{.topic = "t", .key = random.any(), .value = values[i]};
       EXPECT_EQ(placeholders.to_url(one).value_or("").find_first_of(" \r\n?#"), std::string::npos);

@@ -52,7 +52,7 @@ class HttpSource : public testing::Test {
     if (!got) return {(got.error().retriable() ? "retry: " : "fatal: ") + got.error().message};
     std::vector<std::string> out;
     for (const connect::record& one : std::span(*got).first(std::min(delivered_max, got->size()))) {
-      if (!one.topic.empty()) out.push_back(data::to_json(one.value));
+      if (!one.topic.empty()) out.push_back(values::to_json(one.value));
       worker_.store(one.source_partition, one.source_offset);
     }
     return out;

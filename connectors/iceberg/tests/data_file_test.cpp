@@ -59,12 +59,12 @@ TEST(IcebergDataFile, KeepsTheValuesNullsAndBoundsOfManyRows) {
   }
   const encoded_file file = encode_file(root, starts, {}, services_of(std::make_shared<fake_lake>()).open_file).value();
 
-  const value written = data::parse_json(file.bytes).value();
+  const value written = values::parse_json(file.bytes).value();
   ASSERT_EQ(written.items().size(), given.size());
   for (std::size_t i = 0; i < given.size(); ++i) {
     EXPECT_EQ(written.items()[i]["1"], given[i]["id"]) << i;
     EXPECT_EQ(written.items()[i]["2"], given[i]["name"]) << i;
-    EXPECT_EQ(data::to_json(written.items()[i]["3"]), data::to_json(given[i]["late"])) << i;
+    EXPECT_EQ(values::to_json(written.items()[i]["3"]), values::to_json(given[i]["late"])) << i;
   }
   const std::vector<column_metrics>& metrics = file.description.metrics;
   ASSERT_EQ(metrics.size(), 5U);

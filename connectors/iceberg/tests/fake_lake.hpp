@@ -20,7 +20,7 @@
 namespace moldau::connectors::iceberg::test {
 
 inline value json(std::string_view text) {
-  return data::parse_json(text).value();
+  return values::parse_json(text).value();
 }
 
 inline value with_member(const value& object, std::string_view name, const value& member) {
@@ -55,7 +55,7 @@ class json_column_file final : public parquet_format::column_file {
     }
     return {};
   }
-  result<std::string> finish() override { return data::to_json(value::array(rows_)); }
+  result<std::string> finish() override { return values::to_json(value::array(rows_)); }
 
  private:
   parquet_format::schema_node root_;
@@ -262,7 +262,7 @@ class fake_lake final : public catalog, public file_store {
     if (!tables.contains(name)) return fail(errc::not_found, name);
     table& to = tables[name];
     for (const value& one : request["requirements"].items()) {
-      if (!holds(to, one)) return fail(commit_conflict, data::to_json(one));
+      if (!holds(to, one)) return fail(commit_conflict, values::to_json(one));
     }
     for (const value& one : request["updates"].items()) {
       const std::string_view action = one["action"].text();

@@ -97,7 +97,7 @@ class sink_model {
         std::string& text = rows[one.key["id"].integer()] = "";
         for (std::size_t i = 0; i < one.value.map_size(); ++i) {
           text += (i == 0 ? "" : " ") + std::string(one.value.map_key(i).text()) + "=" +
-                  data::to_json(one.value.map_value(i));
+                  values::to_json(one.value.map_value(i));
         }
         std::erase(text, '"');
       }

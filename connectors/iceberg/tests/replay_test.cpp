@@ -63,7 +63,7 @@ class IcebergReplay : public testing::Test {
       for (partition_log& log : logs) log.position = log.group_offset;
     }
     std::vector<connect::record> records;
-    for (std::int32_t partition = 0; partition_log & log : logs) {
+    for (std::int32_t partition = 0; partition_log& log : logs) {
       running->worker.store(topic_lookup::query("topic_id", "t", partition), topic_id);
       running->worker.store(topic_lookup::query("end_offset", "t", partition++), log.end);
       for (int count = 0; const connect::record& one : log.records) {
@@ -333,7 +333,7 @@ TEST_F(IcebergReplay, NoSequenceOfOperatorActionsLosesARecordSilently) {
     for (const partition_log& log : logs) {
       for (const connect::record& one : log.records) {
         const std::size_t count = held.count(one.value["id"].integer());
-        EXPECT_TRUE(count == 1 || (count > 1 && may_repeat)) << count << " rows of " << data::to_json(one.value);
+        EXPECT_TRUE(count == 1 || (count > 1 && may_repeat)) << count << " rows of " << values::to_json(one.value);
       }
     }
   }

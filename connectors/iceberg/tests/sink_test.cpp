@@ -75,7 +75,7 @@ TEST_F(IcebergSink, WithTypedValuesAWholeNumbersColumnTakesLaterFractionsAndIdsS
          {"iceberg.tables.upsert-mode-enabled", "true"}});
   send(R"({"no":1,"paid":5,"userId":2,"at":1700000000000})", R"({"no":1})");
   commit();
-  ASSERT_TRUE(put(value::map({{"no", 2}, {"visits", data::declare_number(std::int64_t{3})}}), json(R"({"no":2})")));
+  ASSERT_TRUE(put(value::map({{"no", 2}, {"visits", values::declare_number(std::int64_t{3})}}), json(R"({"no":2})")));
   send(R"({"no":3,"paid":4.5,"userId":9007199254740993,"new":1})", R"({"no":3})");
   send(R"({"no":4,"new":0.5})", R"({"no":4})");
   EXPECT_THAT(refusals(), IsEmpty());

@@ -28,7 +28,7 @@ std::string converted(const std::string& type, const value& one, const schema& o
   const field column = column_of_type(type);
   const auto out = to_scalar(column, own, one, scratch);
   if (!out) return "refused";
-  if (column.is_floating()) return data::to_json(out->real);
+  if (column.is_floating()) return values::to_json(out->real);
   return has_bytes(column.kind) ? std::string(out->bytes) : std::to_string(static_cast<std::int64_t>(out->integer));
 }
 
@@ -43,11 +43,11 @@ TEST(IcebergValues, APolledNumericWithoutAScaleBecomesText) {
 TEST(IcebergValues, AMarkedTimeGetsAColumnOfItsType) {
   const auto kind_of = [](const value& one) { return infer_column({}, one, {}).value().value_or(field()).kind; };
   const value text("1970-01-01T00:00:01.000002Z");
-  const value instant = data::mark_time(data::logical_kind::instant, text);
+  const value instant = values::mark_time(values::logical_kind::instant, text);
   EXPECT_EQ(kind_of(text), type_kind::string);
   EXPECT_EQ(kind_of(instant), type_kind::timestamptz);
   EXPECT_EQ(converted("timestamptz", instant, {}), "1000002");
-  EXPECT_EQ(kind_of(data::mark_time(data::logical_kind::date, value("1970-01-03"))), type_kind::date);
+  EXPECT_EQ(kind_of(values::mark_time(values::logical_kind::date, value("1970-01-03"))), type_kind::date);
 }
 
 TEST(IcebergValues, TheShortcutWritesTheBytesOfTheFullConversion) {
@@ -90,10 +90,10 @@ TEST(IcebergValues, TheShortcutWritesTheBytesOfTheFullConversion) {
           ++shortcuts;
           std::string scratch;
           const auto out = to_scalar(column, type, one, scratch);
-          ASSERT_TRUE(out) << name << " " << data::to_json(one);
+          ASSERT_TRUE(out) << name << " " << values::to_json(one);
           append_scalar(full, column.kind, *out);
         }
-        EXPECT_EQ(quick, full) << name << " " << data::to_json(one);
+        EXPECT_EQ(quick, full) << name << " " << values::to_json(one);
       }
     }
   }
@@ -262,7 +262,7 @@ TEST(IcebergCatalog, FollowsAWorkingUriOverrideAndCommitsWithTheTablesToken) {
 TEST(IcebergCatalog, SecretsThatTheServerEchoesAreMasked) {
   using test_support::scripted_server;
   const scripted_server server([](const scripted_server::request& one) -> scripted_server::response {
-    return {400, data::to_json(value::map({{"error", value::map({{"message", one.headers + one.body}})}}))};
+    return {400, values::to_json(value::map({{"error", value::map({{"message", one.headers + one.body}})}}))};
   });
   const connect::properties cases[] = {
       {{"token", "SECRET"}}, {{"credential", "id:SECRET &1"}}, {{"header.X-Api-Key", "SECRET-KEY"}}};

@@ -171,7 +171,7 @@ bson_view bson_view::operator[](std::string_view field) const {
 }
 
 bson_view bson_view::find_path(std::string_view path) const {
-  return data::follow_field_path(*this, path, [](const bson_view& parent, std::string_view name) {
+  return values::follow_field_path(*this, path, [](const bson_view& parent, std::string_view name) {
     return parent.is_document() ? parent[name] : bson_view();
   });
 }

@@ -48,7 +48,7 @@ result<void> add_value(bson_builder& to, std::string_view name, const value& fro
       break;
     case value_kind::string:
       if (!connect::is_utf8(from.text())) return bad_data("The record has text that isn't UTF-8");
-      if (const auto ms = data::count_marked_time(from, 3)) {
+      if (const auto ms = values::count_marked_time(from, 3)) {
         to.add_number(name, bson_type::date, *ms);
       } else {
         to.add_text(name, from.text());
@@ -58,12 +58,12 @@ result<void> add_value(bson_builder& to, std::string_view name, const value& fro
       to.add(name, bson_value::of_binary(as_text(from.bytes()), 0).view());
       break;
     case value_kind::decimal: {
-      MOLDAU_TRY_ASSIGN(const bson_value number, parse_decimal128(data::java_decimal(from)));
+      MOLDAU_TRY_ASSIGN(const bson_value number, parse_decimal128(values::java_decimal(from)));
       to.add(name, number.view());
       break;
     }
     case value_kind::date:
-      to.add_number(name, bson_type::date, from.integer() * data::ms_per_day);
+      to.add_number(name, bson_type::date, from.integer() * values::ms_per_day);
       break;
     case value_kind::time:
     case value_kind::timestamp:

@@ -14,7 +14,7 @@ namespace {
 [[gnu::noinline]] bool has_lost_digits(double number, std::string_view text) {
   char shortest[32];
   if (std::string_view(shortest, std::to_chars(shortest, std::end(shortest), number).ptr) == text) return false;
-  const auto exact = data::parse_record_json(text);
+  const auto exact = values::parse_record_json(text);
   return exact && exact->kind() == value_kind::decimal;
 }
 

@@ -130,7 +130,7 @@ class json_writer {
   void write_double(double number) {
     const bool is_wrapped = mode_ == json_mode::canonical || (is_relaxed() && !std::isfinite(number));
     if (is_wrapped) put(R"({"$numberDouble": ")");
-    put(data::java_double(number));
+    put(values::java_double(number));
     if (is_wrapped) put("\"}");
   }
 
@@ -162,7 +162,7 @@ class json_writer {
     const bool is_strict = mode_ == json_mode::strict;
     if (mode_ != json_mode::simplified) put(is_strict ? R"({"$binary": )" : R"({"$binary": {"base64": )");
     put("\"");
-    data::append_base64(out_, as_bytes(one.binary()));
+    values::append_base64(out_, as_bytes(one.binary()));
     put("\"");
     if (mode_ == json_mode::simplified) return;
     put_name(is_strict ? "$type" : "subType");

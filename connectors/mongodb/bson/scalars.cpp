@@ -89,9 +89,9 @@ bson_value new_object_id() {
 }
 
 std::string iso_time_text(std::int64_t time_ms) {
-  const std::int64_t days = data::floor_div(time_ms, data::ms_per_day);
-  std::string out = (data::to_civil(days).year > 9999 ? "+" : "") + sql::date_text(days) + 'T' +
-                    sql::time_text(data::floor_mod(time_ms, data::ms_per_day) * 1000, 3);
+  const std::int64_t days = values::floor_div(time_ms, values::ms_per_day);
+  std::string out = (values::to_civil(days).year > 9999 ? "+" : "") + sql::date_text(days) + 'T' +
+                    sql::time_text(values::floor_mod(time_ms, values::ms_per_day) * 1000, 3);
   out.erase(out.find_last_not_of('0') + 1);
   if (out.back() == '.') out.pop_back();
   return out + 'Z';
@@ -100,7 +100,7 @@ std::string iso_time_text(std::int64_t time_ms) {
 std::optional<std::int64_t> parse_iso_time_ms(std::string_view text) {
   const auto time_us = sql::parse_timestamp_us(text);
   if (!time_us) return std::nullopt;
-  return data::floor_div(*time_us, 1000);
+  return values::floor_div(*time_us, 1000);
 }
 
 bool is_plain_in_java(std::string_view utf8_sequence) {
@@ -109,7 +109,7 @@ bool is_plain_in_java(std::string_view utf8_sequence) {
   const char32_t code = code_point(utf8_sequence);
   if (code >= std::size(known)) return false;
   if (known[code].load(std::memory_order_relaxed) == verdict::unknown) {
-    static const auto plain = data::java_pattern::compile(R"([\p{Lu}\p{Ll}\p{Lt}\p{Lo}\p{N}\p{Zs}\p{P}\p{S}])");
+    static const auto plain = values::java_pattern::compile(R"([\p{Lu}\p{Ll}\p{Lt}\p{Lo}\p{N}\p{Zs}\p{P}\p{S}])");
     MOLDAU_CONNECTOR_ASSERT(plain.has_value());
     known[code] = plain->matches(utf8_sequence).value_or(false) ? verdict::plain : verdict::escaped;
   }

@@ -158,10 +158,10 @@ result<schema> schema_of(const shape& from, const std::string& path, inference_r
           .field("value", schema::bytes())
           .optional();
     case bson_type::null:
-      return (rules.keeps_types ? schema::string().parameter(data::unknown_type_parameter, "true") : schema::string())
+      return (rules.keeps_types ? schema::string().parameter(values::unknown_type_parameter, "true") : schema::string())
           .optional();
     case bson_type::date:
-      return (rules.keeps_types ? schema::timestamp().parameter(data::utc_parameter, "true") : schema::timestamp())
+      return (rules.keeps_types ? schema::timestamp().parameter(values::utc_parameter, "true") : schema::timestamp())
           .optional();
     case bson_type::float64:
       return schema::float64().optional();
@@ -192,7 +192,7 @@ result<schema> schema_inference::infer(const bson_view& document, std::string_vi
   parts.name = name;
   // Keys have no name, and MongoDB's own source is known by its names.
   if (rules_.keeps_types && rules_.style == inference_style::debezium && !name.empty()) {
-    parts.parameters.emplace_back(data::inferred_schema_parameter, "true");
+    parts.parameters.emplace_back(values::inferred_schema_parameter, "true");
   }
   signature_bytes_ += signature.size();
   if (signature_bytes_ > cached_signature_bytes_max) {

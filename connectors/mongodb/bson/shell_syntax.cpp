@@ -27,7 +27,7 @@ std::optional<Number> integer_in(const bson_view& from) {
 }
 
 maybe_value binary_value(const bson_view& base64, const bson_view& subtype) {
-  const auto content = data::from_base64(base64.text());
+  const auto content = values::from_base64(base64.text());
   const auto digits = parse_hex((subtype.text().size() == 1 ? "0" : "") + std::string(subtype.text()));
   std::optional<std::uint8_t> number;
   if (subtype.is_integer()) number = integer_in<std::uint8_t>(subtype);
@@ -162,7 +162,7 @@ bool append_unescaped(std::string& to, std::string_view content) {
     std::size_t length = 0;
     while (content.size() >= length + 6 && content.substr(length, 2) == "\\u") length += 6;
     if (length > 0) {
-      const auto text = data::parse_json('"' + std::string(content.substr(0, length)) + '"');
+      const auto text = values::parse_json('"' + std::string(content.substr(0, length)) + '"');
       if (!text) return false;
       to.append(text->text());
     } else {

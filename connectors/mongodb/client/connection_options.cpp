@@ -102,7 +102,7 @@ bool uri_parts::uses_tls() const {
 
 void uri_parts::add_option(std::string_view name, std::string_view text) {
   if (option(name) || text.empty()) return;
-  query.append(query.empty() ? "" : "&").append(name).append("=").append(data::percent_encode(text));
+  query.append(query.empty() ? "" : "&").append(name).append("=").append(values::percent_encode(text));
 }
 
 std::string uri_parts::text() const {

@@ -20,7 +20,7 @@ std::string pem_file::path() const {
 
 result<void> pem_file::convert(const store_file& store, bool with_key) {
   const auto refuse = [&](const std::string& why) { return fatal(store.path + ": " + why); };
-  const auto content = rt_asio::posix_file_system().read_file(store.path);
+  const auto content = real_world::posix_file_system().read_file(store.path);
   if (!content) return refuse(content.error().message);
   auto read = security::tls::read_key_store(
       content->view(), {.store_password = store.password, .key_password = store.password, .with_keys = with_key});

@@ -93,12 +93,12 @@ result<connection_options> read_debezium_connection(const settings& with) {
   std::string text = text_of(with, key);
   if (std::string_view hosts = trim(with.text("mongodb.hosts")); text.empty() && !hosts.empty()) {
     const std::string_view set = hosts.contains('/') ? take_until(hosts, '/') : "";
-    text = "mongodb://" + std::string(hosts) + (set.empty() ? "" : "/?replicaSet=" + data::percent_encode(set));
+    text = "mongodb://" + std::string(hosts) + (set.empty() ? "" : "/?replicaSet=" + values::percent_encode(set));
   }
   MOLDAU_TRY_ASSIGN(uri_parts uri, uri_parts::parse(key, text));
   if (const std::string user = text_of(with, "mongodb.user"); !user.empty() && uri.login.empty()) {
     const std::string_view password = with.text("mongodb.password");
-    uri.login = data::percent_encode(user) + (password.empty() ? "" : ":") + data::percent_encode(password) + "@";
+    uri.login = values::percent_encode(user) + (password.empty() ? "" : ":") + values::percent_encode(password) + "@";
     uri.add_option("authSource", text_of(with, "mongodb.authsource"));
   }
   if (with.flag("mongodb.ssl.enabled") && !uri.option("ssl")) uri.add_option("tls", "true");

@@ -90,7 +90,7 @@ bool debezium_source::supports_exactly_once(const settings& with) {
 result<void> debezium_source::start(const settings& with, connect::source_context& context) {
   context_ = &context;
   MOLDAU_TRY_ASSIGN(debezium_, debezium_options::from(with));
-  exclusions_.emplace(debezium_, context, with.flag(data::opt_in::strict_masks));
+  exclusions_.emplace(debezium_, context, with.flag(values::opt_in::strict_masks));
   options_ = debezium_.capture;
   position_ = debezium_.first_position;
   name_ = debezium_.prefix;
@@ -139,7 +139,7 @@ result<void> debezium_source::read_offset(const value& stored) {
     return {};
   }
   // Older releases of Debezium stored only the token's hexadecimal text.
-  position_.token = data::from_base64(text).value_or("");
+  position_.token = values::from_base64(text).value_or("");
   if (!is_valid_bson(position_.token)) position_.token = bson_builder().add_text("_data", text).finish();
   return {};
 }
@@ -151,7 +151,7 @@ value debezium_source::make_offset(const bson_view& event) const {
   entries.reserve(9);
   entries.emplace_back(keys[0], seconds);
   entries.emplace_back(keys[1], ordinal);
-  entries.emplace_back(keys[2], data::to_base64(as_bytes(position_.token)));
+  entries.emplace_back(keys[2], values::to_base64(as_bytes(position_.token)));
   add_history_entries(entries);
   if (position_.is_copying) {
     entries.emplace_back(keys[3], true);

@@ -8,7 +8,7 @@
 namespace moldau::connectors::mongodb {
 namespace {
 
-std::string describe_entry(const data::java_pattern& pattern, std::string_view key) {
+std::string describe_entry(const values::java_pattern& pattern, std::string_view key) {
   return "The entry " + std::string(pattern.text().substr(std::string_view("(?i)").size())) + " of " + std::string(key);
 }
 
@@ -24,11 +24,11 @@ bool exclusion_report::has_exclusions() const {
 }
 
 result<void> exclusion_report::check_names(const std::set<collection_id>& all) const {
-  const auto find = [&](const data::java_pattern& pattern, auto name_of) {
+  const auto find = [&](const values::java_pattern& pattern, auto name_of) {
     return std::ranges::find_if(
         all, [&](const collection_id& one) { return pattern.matches(std::invoke(name_of, one)).value_or(false); });
   };
-  for (const data::java_pattern& one : options_.databases.excluded.patterns()) {
+  for (const values::java_pattern& one : options_.databases.excluded.patterns()) {
     // The list of collections leaves out the server's own databases.
     const auto is_match = [&](const char* name) { return one.matches(name).value_or(false); };
     const bool matches = find(one, &collection_id::database) != all.end() || is_match("admin") || is_match("config") ||
@@ -36,7 +36,7 @@ result<void> exclusion_report::check_names(const std::set<collection_id>& all) c
     const std::string subject = describe_entry(one, "database.exclude.list");
     note_.warn(subject, matches ? "" : subject + " matches no database");
   }
-  for (const data::java_pattern& one : options_.collections.excluded.patterns()) {
+  for (const values::java_pattern& one : options_.collections.excluded.patterns()) {
     const std::string subject = describe_entry(one, "collection.exclude.list");
     if (find(one, &collection_id::text) != all.end()) {
       note_.warn(subject, "");

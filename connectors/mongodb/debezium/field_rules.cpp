@@ -20,7 +20,7 @@ path_match match_path(std::string_view path, const std::string& replacement, std
     const std::string_view part = take_until(rest, separator);
     const auto start = static_cast<std::size_t>(part.data() - name.data());
     std::string_view inner = path;
-    if (part != data::take_field_name(inner)) {
+    if (part != values::take_field_name(inner)) {
       const bool is_index = start > 0 && part.find_first_not_of("0123456789") == std::string_view::npos;
       if (!is_index) return {};
       continue;
@@ -63,7 +63,7 @@ result<field_rule> parse_field_rule(std::string_view key, std::string_view entry
     for (const char one : take_until(path, '.')) pattern += one == '*' ? std::string(".*") : std::string(1, one);
     pattern += after;
   }
-  auto compiled = data::java_pattern::compile(pattern);
+  auto compiled = values::java_pattern::compile(pattern);
   if (!compiled || trim(path).empty() || (is_rename && trim(entry).empty())) {
     return bad_setting(key, std::string("Each entry must be database.collection.field") + (is_rename ? ":name" : ""));
   }

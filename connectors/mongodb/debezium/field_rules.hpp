@@ -7,7 +7,7 @@ namespace moldau::connectors::mongodb {
 
 /// An entry of `field.exclude.list` or `field.renames`.
 struct field_rule {
-  data::java_pattern collections;
+  values::java_pattern collections;
   /// Such as "address.street". Arrays on the way are entered.
   std::string path;
   /// Of the path's last field. Empty: the field is removed.

@@ -101,7 +101,7 @@ result<void> apply_table_envelope(const bson_view& key, const bson_view& envelop
   const bson_view id = bson_view::of(filter)["_id"];
   bson_builder document;
   if (id) document.add(id);
-  static const data::value_placeholder placeholder(data::default_placeholder);
+  static const values::value_placeholder placeholder(values::default_placeholder);
   std::string_view unavailable;
   bool has_dotted_column = false;
   for (const bson_view& column : envelope["after"]) {
@@ -142,7 +142,7 @@ result<std::string> with_parsed_documents(const bson_view& from) {
 
 }  // namespace
 
-bool is_unavailable(const bson_view& column, const data::value_placeholder& placeholder) {
+bool is_unavailable(const bson_view& column, const values::value_placeholder& placeholder) {
   return !placeholder.text().empty() && column.bytes.size() >= placeholder.text().size() &&
          column.bytes.size() < 1000 && placeholder.matches(placeholder_candidate(column));
 }

@@ -7,7 +7,7 @@
 namespace moldau::connectors::mongodb {
 
 /// Whether the column holds the placeholder that Debezium sends for a large value that an update has left alone.
-[[nodiscard]] bool is_unavailable(const bson_view& column, const data::value_placeholder& placeholder);
+[[nodiscard]] bool is_unavailable(const bson_view& column, const values::value_placeholder& placeholder);
 
 /// An event of MongoDB's source.
 [[nodiscard]] result<void> apply_change_event(const bson_view& event, bool removes_nulls, record_writes& into);

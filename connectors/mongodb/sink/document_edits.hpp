@@ -23,8 +23,8 @@ struct projection {
 
 /// In the name of each field whose path matches `paths`, replaces all matches of `pattern`.
 struct regex_rename {
-  data::java_pattern paths;
-  data::java_pattern pattern;
+  values::java_pattern paths;
+  values::java_pattern pattern;
   std::string replacement;
 };
 

@@ -174,14 +174,15 @@ class write_planner {
     std::optional<std::int64_t> time_ms = field.text().size() == 13 ? parse<std::int64_t>(field.text()) : std::nullopt;
     if (!time_ms) time_ms = parse_iso_time_ms(field.text());
     if (field.is_integer() || (field.type == bson_type::float64 && field.integer() != 0)) time_ms = field.integer();
-    const schema type = data::find_field_type(record_.value.type(), options_.converted_time_field);
+    const schema type = values::find_field_type(record_.value.type(), options_.converted_time_field);
     if (field.is_integer() && is_calendar_type(type)) {
-      MOLDAU_TRY_ASSIGN(data::exact_time time, data::read_time(data::logical_type_of(type), value(field.integer())));
+      MOLDAU_TRY_ASSIGN(values::exact_time time,
+                        values::read_time(values::logical_type_of(type), value(field.integer())));
       // MongoDB's dates have no finer digits, so text loses them too.
       time.nanoseconds -= time.nanoseconds % 1'000'000;
       time_ms = time.count(3);
     } else if (time_ms && !field.is_string()) {
-      to.unlikely_time = data::describe_unlikely_time(*time_ms, 1'000'000, options_.converted_time_field);
+      to.unlikely_time = values::describe_unlikely_time(*time_ms, 1'000'000, options_.converted_time_field);
     }
     if (!time_ms) {
       return bad_data(

@@ -14,7 +14,7 @@ struct record_writes {
   /// The value's own _id differs from the key's, so a tombstone won't find the document.
   bool has_undeletable_id = false;
   bool has_offset_in_id = false;
-  /// From `data::describe_unlikely_time`.
+  /// From `values::describe_unlikely_time`.
   std::string unlikely_time = {};
 };
 

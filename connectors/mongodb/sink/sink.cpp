@@ -43,7 +43,7 @@ connect::sink_declaration mongo_sink::declare(const connect::settings& given) {
   for (const auto& [name, text] : given.all()) {
     if (!name.ends_with("change.data.capture.handler") || text.empty()) continue;
     // The handlers of relational events know nothing of logical types, so the worker converts those.
-    if (text.contains(".rdbms.") && given.flag(data::opt_in::typed_values)) {
+    if (text.contains(".rdbms.") && given.flag(values::opt_in::typed_values)) {
       return {.style = connect::value_style::bson, .events = connect::applied_events::all};
     }
     return {.rows = connect::row_need::none, .events = connect::applied_events::all};
@@ -85,7 +85,7 @@ result<void> mongo_sink_task::put(std::span<const record> records) {
   }
   if (done) done = write_pending(records);
   if (!done && done.error().retriable()) {
-    context_->retry_after_ms(data::backoff_ms(100, failure_count_++, 2000));
+    context_->retry_after_ms(values::backoff_ms(100, failure_count_++, 2000));
     return done;
   }
   failure_count_ = 0;

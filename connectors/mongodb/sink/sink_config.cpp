@@ -132,8 +132,8 @@ result<void> read_regex_renames(const settings& with, topic_options& into) {
     if (!one["regexp"].is_string() || !one["pattern"].is_string() || !one["replace"].is_string()) {
       return bad_setting(key, "Each entry needs regexp, pattern and replace");
     }
-    const auto paths = data::java_pattern::compile(one["regexp"].text());
-    const auto pattern = data::java_pattern::compile(one["pattern"].text());
+    const auto paths = values::java_pattern::compile(one["regexp"].text());
+    const auto pattern = values::java_pattern::compile(one["pattern"].text());
     if (!paths || !pattern) return bad_setting(key, (paths ? pattern : paths).error().message);
     into.regex_renames.push_back({*paths, *pattern, std::string(one["replace"].text())});
   }
@@ -346,7 +346,7 @@ result<topic_options> topic_options::from(const settings& all, const std::string
   MOLDAU_TRY(read_write_models(with, out));
   MOLDAU_TRY(check_id_is_kept(out));
   out.unused_settings = find_unused_settings(with, out);
-  out.placeholder = data::value_placeholder(with.text("unavailable.value.placeholder"));
+  out.placeholder = values::value_placeholder(with.text("unavailable.value.placeholder"));
   out.is_ordered = with.flag("bulk.write.ordered");
   out.batch_size_max = static_cast<std::size_t>(with.integer("max.batch.size"));
   out.pause_ms = with.integer("rate.limiting.timeout");

@@ -78,7 +78,7 @@ struct topic_options {
   change_handler handler = change_handler::none;
   bool handler_removes_nulls = false;
   /// `unavailable.value.placeholder`, for rows. Handlers always know Debezium's default.
-  data::value_placeholder placeholder = data::value_placeholder();
+  values::value_placeholder placeholder = values::value_placeholder();
 
   /// The options of the command `create` for a time series; empty otherwise.
   std::string time_series = {};

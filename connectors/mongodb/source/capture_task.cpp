@@ -43,7 +43,7 @@ std::string without_expansion(const bson_view& event) {
 void capture_position::add_copy_entries(std::vector<value::entry>& offset) const {
   offset.emplace_back("copy.namespace", copying.text());
   if (!last_id.view()) return;
-  offset.emplace_back("copy.after", data::to_base64(as_bytes(bson_builder().add("_id", last_id.view()).finish())));
+  offset.emplace_back("copy.after", values::to_base64(as_bytes(bson_builder().add("_id", last_id.view()).finish())));
 }
 
 result<bool> capture_position::read_copy_entries(const value& offset) {
@@ -52,7 +52,7 @@ result<bool> capture_position::read_copy_entries(const value& offset) {
   copying.database = take_until(name, '.');
   copying.collection = name;
   if (offset["copy.after"].is_null()) return true;
-  const auto id = data::from_base64(offset["copy.after"].text());
+  const auto id = values::from_base64(offset["copy.after"].text());
   if (!id || !is_valid_bson(*id)) return fatal("The stored offset's copy.after isn't BSON in base64");
   last_id = bson_value::copy_of(bson_view::of(*id)["_id"]);
   return true;
@@ -79,7 +79,7 @@ void capture_task::add_history_entries(std::vector<value::entry>& offset) const 
 
 result<std::vector<record>> capture_task::poll() {
   std::vector<record> out;
-  if (failure_count_ > 0 && !context_->wait_ms(data::backoff_ms(100, failure_count_ - 1, 2000))) return out;
+  if (failure_count_ > 0 && !context_->wait_ms(values::backoff_ms(100, failure_count_ - 1, 2000))) return out;
   const result<void> done = read(out);
   if (done) {
     failure_count_ = 0;

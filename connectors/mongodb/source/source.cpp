@@ -28,7 +28,7 @@ result<void> mongo_source::start(const settings& with, connect::source_context& 
   context_ = &context;
   MOLDAU_TRY_ASSIGN(source_, source_options::from(with));
   options_ = source_.capture;
-  inference_ = schema_inference(inference_style::mongodb, with.flag(data::opt_in::typed_values));
+  inference_ = schema_inference(inference_style::mongodb, with.flag(values::opt_in::typed_values));
   position_ = source_.first_position;
   partition_ = value::map({{"ns", source_.partition_name}});
   const value stored = context.stored_offset(partition_);

@@ -172,7 +172,7 @@ result<void> read_copy_options(const settings& with, source_options& into) {
   }
   const std::string key = key_of("copy.existing.namespace.regex");
   if (text_of(with, key).empty()) return {};
-  auto pattern = data::java_pattern::compile(".*?(?:" + text_of(with, key) + ").*");
+  auto pattern = values::java_pattern::compile(".*?(?:" + text_of(with, key) + ").*");
   if (!pattern) return bad_setting(key, pattern.error().message);
   into.copied_names = *std::move(pattern);
   return {};
@@ -182,7 +182,7 @@ result<void> read_copy_options(const settings& with, source_options& into) {
 result<std::string> default_partition_name(const settings& with, const collection_id& scope) {
   MOLDAU_TRY_ASSIGN(const uri_parts uri, uri_parts::parse("connection.uri", trim(with.text("connection.uri"))));
   std::multiset<std::string> hosts;
-  for (const std::string& one : connect::detail::split(uri.hosts)) hosts.insert(data::percent_decode(one));
+  for (const std::string& one : connect::detail::split(uri.hosts)) hosts.insert(values::percent_decode(one));
   return uri.scheme + cdc::join({hosts.begin(), hosts.end()}, ",") + "/" + scope.text();
 }
 

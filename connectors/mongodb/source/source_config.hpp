@@ -32,7 +32,7 @@ struct source_options {
   std::string copy_pipeline = {};
   /// Whether `copy_pipeline` only filters, so that a copy can resume inside a collection.
   bool is_copy_resumable = true;
-  std::optional<data::java_pattern> copied_names = {};
+  std::optional<values::java_pattern> copied_names = {};
 
   bool tolerates_errors = false;
   std::string dead_letter_topic = {};

@@ -22,7 +22,7 @@ result<topic_mapper> topic_mapper::from(const settings& with) {
       out.by_name_.emplace(one.name, one.text());
       continue;
     }
-    auto pattern = data::java_pattern::compile(one.name.substr(1));
+    auto pattern = values::java_pattern::compile(one.name.substr(1));
     if (!pattern) return bad_setting(namespace_map_key, pattern.error().message);
     MOLDAU_TRY(out.expand(one.text(), {}));
     out.by_pattern_.emplace_back(*std::move(pattern), one.text());

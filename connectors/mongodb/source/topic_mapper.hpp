@@ -24,7 +24,7 @@ class topic_mapper {
   std::string separator_;
   /// With "*" too.
   std::map<std::string, std::string> by_name_;
-  std::vector<std::pair<data::java_pattern, std::string>> by_pattern_;
+  std::vector<std::pair<values::java_pattern, std::string>> by_pattern_;
 
   collection_id last_id_;
   std::string last_topic_;

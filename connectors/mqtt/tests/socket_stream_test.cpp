@@ -19,7 +19,7 @@ namespace tls = security::tls;
 
 /// Takes one connection, and resets it after the handshake.
 void shake_hands_and_reset(int listener, const tls::context& with) {
-  const rt_asio::unique_fd socket(::accept(listener, nullptr, nullptr));
+  const real_world::unique_fd socket(::accept(listener, nullptr, nullptr));
   const tls::handle<SSL, SSL_free> session(SSL_new(with.native()));
   SSL_set_fd(session.get(), socket.get());
   SSL_set_verify(session.get(), SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT, nullptr);
@@ -33,13 +33,13 @@ TEST(SocketStream, AWriteAfterAResetReportsTheServersRefusal) {
   const auto authority = moldau::testing::make_authority();
   const auto server =
       moldau::testing::issue(authority, {.subject = {{"CN", "server"}}, .alternative_names = "IP:127.0.0.1"});
-  rt_asio::posix_file_system files;
+  real_world::posix_file_system files;
   const auto servers_context =
       tls::context::load(files, {.key_pem = server.key, .certificate_pem = server.certificate}, tls::side::server);
   client_options options;
   options.tls = tls::context::load(files, {.truststore_pem = authority.certificate}, tls::side::client).value();
 
-  const rt_asio::unique_fd listener(::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0));
+  const real_world::unique_fd listener(::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0));
   sockaddr_in address{};
   address.sin_family = AF_INET;
   address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);

@@ -143,7 +143,7 @@ class source_driver {
   /// As JSON.
   [[nodiscard]] std::vector<std::string> values() const {
     std::vector<std::string> out;
-    for (const connect::record& one : records) out.push_back(data::to_json(one.value));
+    for (const connect::record& one : records) out.push_back(values::to_json(one.value));
     return out;
   }
 

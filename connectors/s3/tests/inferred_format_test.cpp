@@ -39,11 +39,12 @@ value written_row(const value& given, bool keeps_types) {
 }
 
 value document_with(const char* balance) {
-  return value::map({{"_id", std::int64_t{1}},
-                     {"score", std::int64_t{5}},
-                     {"visits", data::declare_number(std::int64_t{3})},
-                     {"raw", value::bytes(as_bytes("ab"))},
-                     {"c", value::map({{"balance", data::declare_number(connect::parse_decimal(balance).value())}})}});
+  return value::map(
+      {{"_id", std::int64_t{1}},
+       {"score", std::int64_t{5}},
+       {"visits", values::declare_number(std::int64_t{3})},
+       {"raw", value::bytes(as_bytes("ab"))},
+       {"c", value::map({{"balance", values::declare_number(connect::parse_decimal(balance).value())}})}});
 }
 
 TEST(InferredFormat, WithTypedValuesAllFilesOfDocumentsHaveTheSameColumns) {

@@ -54,7 +54,7 @@ class S3RoundTrip : public ::testing::Test {
     std::vector<std::string> out;
     for (const connect::header& one : headers) {
       out.push_back(one.name + " " + std::to_string(static_cast<int>(one.value.kind())) + " " +
-                    data::to_json(one.value));
+                    values::to_json(one.value));
     }
     return out;
   }
@@ -173,8 +173,8 @@ TEST_F(S3RoundTrip, GeneratedRecordsComeBackOrAreRefused) {
     EXPECT_FALSE(written.empty());
     ASSERT_EQ(read.size(), written.size());
     for (std::size_t i = 0; i < read.size(); ++i) {
-      EXPECT_EQ(data::to_json(read[i].key), data::to_json(written[i].key));
-      EXPECT_EQ(data::to_json(read[i].value), data::to_json(written[i].value));
+      EXPECT_EQ(values::to_json(read[i].key), values::to_json(written[i].key));
+      EXPECT_EQ(values::to_json(read[i].value), values::to_json(written[i].value));
       EXPECT_EQ(describe(read[i].headers), describe(written[i].headers));
     }
     // These partitioners look into the values. `back_up` checks that the task gets through all of them.
@@ -191,12 +191,12 @@ TEST_F(S3RoundTrip, GeneratedNumberTextsComeBackAsTheyWere) {
     logs_[0].clear();
     std::vector<std::string> texts;
     for (int i = 0; i < 100; ++i) {
-      add("k", data::parse_record_json(texts.emplace_back("[" + random.number_text() + "]")).value());
+      add("k", values::parse_record_json(texts.emplace_back("[" + random.number_text() + "]")).value());
     }
     back_up();
     std::vector<std::string> read;
     for (const auto records = restore().value(); const connect::record& one : records) {
-      read.push_back(data::to_json(one.value));
+      read.push_back(values::to_json(one.value));
     }
     EXPECT_EQ(read, texts);
   });
@@ -219,10 +219,10 @@ TEST_F(S3RoundTrip, GeneratedRecordsComeBackFromAvroOrAreRefused) {
       ASSERT_EQ(read.size(), written.size());
       for (std::size_t i = 0; i < read.size(); ++i) {
         EXPECT_EQ(describe({{.value = read[i].key}}), describe({{.value = written[i].key}}));
-        EXPECT_EQ(data::to_json(read[i].value), data::to_json(written[i].value));
-        EXPECT_TRUE(read[i].key_schema == written[i].key_schema) << data::to_json(read[i].key);
+        EXPECT_EQ(values::to_json(read[i].value), values::to_json(written[i].value));
+        EXPECT_TRUE(read[i].key_schema == written[i].key_schema) << values::to_json(read[i].key);
         EXPECT_TRUE(read[i].value.is_null() || read[i].value_schema == written[i].value_schema)
-            << data::to_json(read[i].value);
+            << values::to_json(read[i].value);
         EXPECT_EQ(describe(read[i].headers), describe(written[i].headers));
       }
     }
@@ -244,7 +244,7 @@ TEST_F(S3RoundTrip, AnAvroEnumKeepsItsNameInFieldsWithDifferentDefaults) {
   ASSERT_EQ(back_up(with_avro()).size(), 1U);
   EXPECT_THAT(bucket_.objects.at("topics/t/partition=0/t+0+0000000000.avro"), HasSubstr(R"(["null","State"])"));
   const connect::record read = restore(with_avro()).value().at(0);
-  EXPECT_EQ(data::to_json(read.value), R"({"now":"B","before":null})");
+  EXPECT_EQ(values::to_json(read.value), R"({"now":"B","before":null})");
   EXPECT_EQ(read.value_schema.field_type(0).default_value().value_or(value()).text(), "A");
   EXPECT_FALSE(read.value_schema.field_type(1).default_value());
 }

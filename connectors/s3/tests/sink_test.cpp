@@ -124,7 +124,7 @@ TEST_F(S3Sink, ASchemaChangeStartsAnObjectAndDecimalsFollowTheSetting) {
   add(value::structure(first, {*connect::parse_decimal("12.50")}));
   add(value::structure(first.field("n", schema::int32().optional().with_default(1)),
                        {*connect::parse_decimal("0.01")}));
-  add(*data::parse_json("123456789012345678901234567890"));
+  add(*values::parse_json("123456789012345678901234567890"));
   run({});
   EXPECT_THAT(bucket_.data(), ElementsAre(Pair(HasSubstr("0.json"), "{\"price\":\"BOI=\"}\n"),
                                           Pair(HasSubstr("1.json"), "{\"price\":\"AQ==\",\"n\":null}\n")));

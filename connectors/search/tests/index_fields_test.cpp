@@ -12,23 +12,24 @@ using connect::schema;
 using connect::value;
 
 index_fields::findings compare(std::string_view mapping, std::string_view document) {
-  return index_fields(data::parse_json(mapping).value()).compare({}, data::parse_record_json(document).value(), true);
+  return index_fields(values::parse_json(mapping).value())
+      .compare({}, values::parse_record_json(document).value(), true);
 }
 
 TEST(IndexFields, MapsOnlyTheNewFieldsOfASchemaWhateverTheirFirstValues) {
   const schema inner =
       schema::structure("t.Inner").field("code", schema::string()).field("price", schema::decimal(2).optional());
   const schema type = schema::structure("t.Value").field("id", schema::int32()).field("inner", inner);
-  const index_fields fields(data::parse_json(R"({"properties":{"id":{"type":"integer"}}})").value());
+  const index_fields fields(values::parse_json(R"({"properties":{"id":{"type":"integer"}}})").value());
   const value row = value::structure(type, {1, value::structure(inner, {"2024-01-01", value()})});
-  const value added = data::parse_json(fields.compare(type, row, true).additions).value()["properties"];
+  const value added = values::parse_json(fields.compare(type, row, true).additions).value()["properties"];
   EXPECT_EQ(added.map_size(), 1U);
   EXPECT_EQ(added["inner"]["properties"]["code"]["type"].text(), "text");
   EXPECT_EQ(added["inner"]["properties"]["price"]["type"].text(), "double");
 }
 
 TEST(IndexFields, MapsAWholeNumberWithoutASchemaForLaterFractions) {
-  const value added = data::parse_json(compare("{}", R"({"p":5,"user_id":5})").additions).value()["properties"];
+  const value added = values::parse_json(compare("{}", R"({"p":5,"user_id":5})").additions).value()["properties"];
   EXPECT_EQ(added["p"]["type"].text(), "double");
   EXPECT_EQ(added["user_id"]["type"].text(), "long");
   EXPECT_EQ(compare(R"({"dynamic":"strict"})", R"({"p":5})").additions, "");

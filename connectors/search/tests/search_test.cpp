@@ -86,13 +86,13 @@ TEST(SearchDocuments, GeneratedValuesGiveLinesOfJsonOrAreRefused) {
         const std::string_view lines = item->lines;
         ASSERT_EQ(std::ranges::count(lines, '\n'), one.value.is_null() ? 1 : 2);
         const std::size_t end = lines.find('\n');
-        EXPECT_TRUE(data::parse_json(lines.substr(0, end))) << lines;
+        EXPECT_TRUE(values::parse_json(lines.substr(0, end))) << lines;
         if (one.value.is_null()) continue;
-        EXPECT_TRUE(data::parse_json(lines.substr(end)).value_or(value()).kind() == value_kind::map) << lines;
+        EXPECT_TRUE(values::parse_json(lines.substr(end)).value_or(value()).kind() == value_kind::map) << lines;
         // A configured field replaces the record's own time.
         if (!options.timestamp_fields.empty() && one.value.find("@timestamp") != nullptr) continue;
         std::string json;
-        ASSERT_TRUE(data::append_json(json, one.value, {.has_dates_in_ms = true}));
+        ASSERT_TRUE(values::append_json(json, one.value, {.has_dates_in_ms = true}));
         EXPECT_TRUE(lines.contains(json.substr(1))) << lines;
       }
     }
@@ -352,7 +352,7 @@ TEST_F(SearchSink, ASkippedRecordHoldsItsOffsetUntilTheNewerOneArrives) {
 TEST(SearchDocuments, MillisecondsThatLookLikeAYearAreWrittenAsText) {
   const schema type = schema::structure().field("a", schema::date()).field("b", schema::date());
   const value row = value::structure(type, {value::date(-1), value::date(1)});
-  const value mapping = data::parse_json(mapping_for(type)).value();
+  const value mapping = values::parse_json(mapping_for(type)).value();
   const std::string lines = item_for(document(0, "k", row), options_with({}), {.mapping = mapping}).value().lines;
   EXPECT_TRUE(lines.contains(R"({"a":"1969-12-31","b":86400000})")) << lines;
 }
@@ -371,7 +371,7 @@ TEST(SearchDocuments, TypedValuesAreTextAndNumbersUnlessTheMappingCannotReadThem
       type, {1, std::int64_t{86'399'500'000}, value::map({{"k", value::array({value::timestamp(86'400'000)})}}),
              value::structure(unscaled, {0, value::bytes(parse_decimal("10").value().bytes())})});
   const auto written = [&](const value& content, const std::string& mapping) {
-    const index_layout layout{.mapping = data::parse_json(mapping).value()};
+    const index_layout layout{.mapping = values::parse_json(mapping).value()};
     const auto options = options_with({{"moldau.typed.values", "true"}});
     const std::string lines = item_for(document(0, "k", content), options, layout).value().lines;
     return lines.substr(lines.find('\n') + 1);
@@ -396,7 +396,7 @@ TEST(SearchDocuments, AKeyOfSeveralFieldsBecomesAnIdWithTheAdvisedSetting) {
 TEST(SearchDocuments, DebeziumsDatesFollowTheExistingMapping) {
   const schema day = schema::int32().named("io.debezium.time.Date");
   const value row = value::structure(schema::structure().field("a", day).field("b", day), {1, 1});
-  const value mapping = data::parse_json(R"({"properties":{"a":{"type":"integer"},"b":{"type":"date"}}})").value();
+  const value mapping = values::parse_json(R"({"properties":{"a":{"type":"integer"},"b":{"type":"date"}}})").value();
   const std::string lines = item_for(document(0, "k", row), options_with({}), {.mapping = mapping}).value().lines;
   EXPECT_TRUE(lines.contains(R"({"a":1,"b":"1970-01-02"})")) << lines;
 }
@@ -405,7 +405,7 @@ TEST(SearchDocuments, DebeziumsDatesFollowADynamicTemplate) {
   const schema day = schema::int32().named("io.debezium.time.Date");
   const value row = value::structure(schema::structure().field("a", day).field("b_on", day), {1, 1});
   const value mapping =
-      data::parse_json(R"({"dynamic_templates":[{"days":{"match":"*_on","mapping":{"type":"date"}}}]})").value();
+      values::parse_json(R"({"dynamic_templates":[{"days":{"match":"*_on","mapping":{"type":"date"}}}]})").value();
   const std::string lines = item_for(document(0, "k", row), options_with({}), {.mapping = mapping}).value().lines;
   EXPECT_TRUE(lines.contains(R"({"a":1,"b_on":"1970-01-02"})")) << lines;
 }

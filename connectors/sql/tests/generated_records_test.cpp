@@ -156,9 +156,9 @@ bool means_the_same(const value& written, const value& read) {
     case value_kind::structure: {
       if (read.kind() != value_kind::string) return has_the_same_parts(written, read);
       std::string json;
-      const auto stored = data::parse_json(read.text(), data::json_fractions::decimal);
-      return stored && data::append_json(json, written) &&
-             has_the_same_parts(data::parse_json(json, data::json_fractions::decimal).value(), *stored);
+      const auto stored = values::parse_json(read.text(), values::json_fractions::decimal);
+      return stored && values::append_json(json, written) &&
+             has_the_same_parts(values::parse_json(json, values::json_fractions::decimal).value(), *stored);
     }
     case value_kind::date:
     case value_kind::time:
@@ -218,7 +218,8 @@ class SqlGeneratedRecords : public SqlPipeline {
       const column_type kind = cursor->columns().back().type;
       const bool is_empty_cell = written == value("") && read.is_null() && kind != column_type::text;
       EXPECT_TRUE(is_empty_cell || means_the_same(written, read))
-          << data::to_json(written) << " became " << data::to_json(read) << " in " << cursor->columns().back().declared;
+          << values::to_json(written) << " became " << values::to_json(read) << " in "
+          << cursor->columns().back().declared;
       ids.insert(one->at(0).integer());
     }
     EXPECT_EQ(ids.size(), values.size()) << refusals();

@@ -56,7 +56,7 @@ class SqlValues : public SqlPipeline {
     for (const record& one : *read) {
       const value& written = values.at(static_cast<std::size_t>(one.value["id"].integer()) / 2);
       EXPECT_TRUE(is_same(written, one.value["v"]))
-          << data::to_json(written) << " became " << data::to_json(one.value["v"]);
+          << values::to_json(written) << " became " << values::to_json(one.value["v"]);
     }
     EXPECT_EQ(read->size() + worker_.reported.size(), contents.size());
     return (worker_.reported.size() + 1) / 2;
@@ -121,14 +121,14 @@ TEST_P(SqlValues, NumbersArriveUnchangedInEveryNumberColumnOrAreRefused) {
 }
 
 TEST_P(SqlValues, JsonNumbersKeepTheirDigits) {
-  const auto read_json = [](std::string_view text) { return data::parse_record_json(text).value(); };
+  const auto read_json = [](std::string_view text) { return values::parse_record_json(text).value(); };
   const value long_tenth = read_json("0.10000000000000001");
   expect_all_arrive("TEXT", {read_json("1.50"), read_json("1e3"), long_tenth},
-                    [](const value& written, const value& read) { return data::to_json(written) == read.text(); });
+                    [](const value& written, const value& read) { return values::to_json(written) == read.text(); });
   expect_all_arrive("DOUBLE PRECISION", {read_json("1.50"), long_tenth});
   if (is("sqlite")) return;
   expect_all_arrive("DECIMAL(30,17)", {long_tenth}, [](const value& written, const value& read) {
-    return data::to_json(written) == data::to_json(read);
+    return values::to_json(written) == values::to_json(read);
   });
 }
 
@@ -319,7 +319,7 @@ TEST_P(SqlValues, NestedValuesBecomeJsonOrAreRefused) {
   write("people", {value::map({{"address", address}})});
   EXPECT_EQ(rows("SELECT address FROM people"), R"({"city":"Prague","tags":[1,null]})");
   write("created", {value::map({{"address", address}})});
-  EXPECT_EQ(data::parse_json(rows("SELECT address FROM created")).value()["city"], value("Prague"));
+  EXPECT_EQ(values::parse_json(rows("SELECT address FROM created")).value()["city"], value("Prague"));
   write("people", {value::map({{"age", address}})});
   EXPECT_EQ(worker_.reported.size(), is("sqlite") ? 0U : 1U);
 }
@@ -373,7 +373,7 @@ TEST_P(SqlArrays, ATypeOfAnotherSchemaIsNotTakenForTheBuiltInOne) {
   write("t", {value::map({{"m", "(1,EUR)"}, {"b", "on"}})});
   const auto read = read_table("t");
   ASSERT_TRUE(read) << read.error().message;
-  EXPECT_EQ(data::to_json(read->at(0).value), R"({"b":"on"})");
+  EXPECT_EQ(values::to_json(read->at(0).value), R"({"b":"on"})");
 }
 
 INSTANTIATE_TEST_SUITE_P(Databases, SqlArrays, testing::Values("postgres"),

@@ -56,7 +56,7 @@ result<object_store::response> archive::send(const object_store::request& what) 
     has_responded_ = has_responded_ || out.has_value();
     if (out || !out.error().retriable() || time_.wall_ms() - began_ms >= timeout_ms) return out;
     if (retries == 0) note_(fmt::format("{}; retrying for {} s", out.error().message, timeout_ms / 1000));
-    time_.sleep_ms(data::backoff_ms(first_retry_delay_ms, retries, retry_delay_max_ms));
+    time_.sleep_ms(values::backoff_ms(first_retry_delay_ms, retries, retry_delay_max_ms));
   }
 }
 

@@ -5,10 +5,10 @@
 #include <algorithm>
 #include <utility>
 
-#include "client/runtime.hpp"
 #include "admin/copy/description.hpp"
 #include "admin/copy/log/requests.hpp"
 #include "admin/copy/survey/current_settings.hpp"
+#include "client/runtime.hpp"
 #include "core/wire/restored_batches.hpp"
 
 namespace moldau::backup {

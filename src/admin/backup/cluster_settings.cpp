@@ -5,9 +5,9 @@
 #include <algorithm>
 #include <utility>
 
-#include "core/config/topic_rules.hpp"
 #include "admin/copy/applier.hpp"
 #include "admin/copy/reader.hpp"
+#include "core/config/topic_rules.hpp"
 
 namespace moldau::backup {
 namespace {

@@ -9,10 +9,10 @@
 #include "admin/backup/group_listing.hpp"
 #include "admin/backup/position_topics.hpp"
 #include "admin/backup/restore_schemas.hpp"
-#include "core/config/mirror_marker.hpp"
-#include "core/config/topic_origin.hpp"
 #include "admin/copy/planner.hpp"
 #include "admin/copy/reader.hpp"
+#include "core/config/mirror_marker.hpp"
+#include "core/config/topic_origin.hpp"
 
 namespace moldau::backup {
 namespace {

@@ -13,9 +13,9 @@
 #include "admin/backup/cluster_state.hpp"
 #include "admin/backup/earlier_copies.hpp"
 #include "admin/backup/forgotten_records.hpp"
-#include "core/base/assert.hpp"
 #include "admin/copy/description.hpp"
 #include "admin/copy/survey/hidden_topics.hpp"
+#include "core/base/assert.hpp"
 
 namespace moldau::backup {
 namespace {

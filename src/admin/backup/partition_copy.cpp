@@ -6,8 +6,8 @@
 #include <utility>
 
 #include "admin/backup/logs.hpp"
-#include "core/bytes/crc32c.hpp"
 #include "admin/copy/log/history.hpp"
+#include "core/bytes/crc32c.hpp"
 #include "core/wire/record_batch.hpp"
 
 namespace moldau::backup {

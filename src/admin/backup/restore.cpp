@@ -16,11 +16,11 @@
 #include "admin/backup/restore_schemas.hpp"
 #include "admin/backup/restore_settings.hpp"
 #include "admin/backup/restore_trimming.hpp"
-#include "core/config/definition.hpp"
-#include "core/config/mirror_marker.hpp"
 #include "admin/copy/acl_matching.hpp"
 #include "admin/copy/applier.hpp"
 #include "admin/copy/scope.hpp"
+#include "core/config/definition.hpp"
+#include "core/config/mirror_marker.hpp"
 #include "core/wire/record_batch.hpp"
 
 namespace moldau::backup {

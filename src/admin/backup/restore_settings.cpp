@@ -8,9 +8,9 @@
 #include <utility>
 #include <vector>
 
-#include "core/config/topic_rules.hpp"
 #include "admin/copy/applier.hpp"
 #include "admin/copy/reader.hpp"
+#include "core/config/topic_rules.hpp"
 
 namespace moldau::backup {
 namespace {

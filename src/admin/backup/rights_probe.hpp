@@ -6,8 +6,8 @@
 #include <string>
 #include <vector>
 
-#include "moldau/client/admin.hpp"
 #include "core/rt/task.hpp"
+#include "moldau/client/admin.hpp"
 
 namespace moldau::client {
 class cluster;

@@ -6,8 +6,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "moldau/client/admin.hpp"
 #include "core/rt/transport.hpp"
+#include "moldau/client/admin.hpp"
 
 namespace moldau::cli {
 

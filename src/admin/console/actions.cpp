@@ -4,8 +4,8 @@
 
 #include <utility>
 
-#include "core/base/topic_name.hpp"
 #include "admin/operations/service_topics.hpp"
+#include "core/base/topic_name.hpp"
 
 namespace moldau::console {
 

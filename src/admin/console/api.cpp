@@ -8,13 +8,13 @@
 #include <exception>
 #include <utility>
 
-#include "connect/url_secrets.hpp"
 #include "admin/console/clients.hpp"
 #include "admin/console/guard.hpp"
 #include "admin/console/login.hpp"
 #include "admin/console/overview.hpp"
 #include "admin/console/query_process.hpp"
 #include "admin/console/views.hpp"
+#include "connect/url_secrets.hpp"
 
 namespace moldau::console {
 namespace {

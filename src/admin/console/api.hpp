@@ -16,8 +16,8 @@
 #include "admin/console/source.hpp"
 #include "admin/console/view_statements.hpp"
 #include "admin/console/workspace.hpp"
-#include "core/http/server.hpp"
 #include "admin/operations/connect_cluster.hpp"
+#include "core/http/server.hpp"
 
 namespace moldau::console {
 

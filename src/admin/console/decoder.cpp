@@ -3,17 +3,17 @@
 #include <algorithm>
 #include <utility>
 
-#include "connect/url_secrets.hpp"
 #include "admin/console/actions.hpp"
 #include "admin/console/number_formats.hpp"
+#include "admin/operations/secrets.hpp"
+#include "connect/url_secrets.hpp"
 #include "core/values/base64.hpp"
 #include "core/values/change_event.hpp"
+#include "core/wire/decompression_limit.hpp"
 #include "moldau/connect/utf8.hpp"
-#include "admin/operations/secrets.hpp"
 #include "sql/records/reader.hpp"
 #include "sql/records/row_text.hpp"
 #include "sql/records/schema_resolver.hpp"
-#include "core/wire/decompression_limit.hpp"
 
 namespace moldau::console {
 namespace {
@@ -37,9 +37,9 @@ bool has_decimal_field(const connect::value& one) {
 void set_registered_row(const records::registered_data& from, shown_field& out) {
   const auto content = from.writer->read(from.payload);
   if (!content) return;
-  const std::string row = data::to_json(records::readable_row(*content));
+  const std::string row = values::to_json(records::readable_row(*content));
   const bool has_decimals = from.writer->form() == records::form::json_schema && has_decimal_field(content->value);
-  if (has_decimals || row != data::to_json(content->value)) set_row(*content, out);
+  if (has_decimals || row != values::to_json(content->value)) set_row(*content, out);
 }
 
 /// Envelopes, change events and the records of groups have a row. Other JSON is its own row.
@@ -52,7 +52,7 @@ void set_detected_row(records::reader& reader, const record_view& record, bytes_
   }
   const bool is_json = got->form == records::form::json || got->form == records::form::envelope;
   if (is_json) out.format = "json";
-  if (got->form == records::form::json ? data::is_change_event(got->content.value)
+  if (got->form == records::form::json ? values::is_change_event(got->content.value)
                                        : is_json || got->form == records::form::consumer_offsets) {
     set_row(got->content, out);
   }
@@ -64,7 +64,7 @@ std::unique_ptr<records::reader> make_part_reader(bool is_key, std::string_view 
       records::reader_options{.is_key = is_key,
                               .form = records::form_for_topic(topic, records::form::detect),
                               .registry = registry,
-                              .fractions = data::json_fractions::float64,
+                              .fractions = values::json_fractions::float64,
                               .remembers_outages = true});
 }
 
@@ -209,7 +209,7 @@ std::optional<shown_field> record_decoder::decode_part(const record_view& record
 
 void record_decoder::set_text(bytes_view bytes, std::string_view format, const std::optional<std::string>& decoded,
                               shown_field& out, bool& matches) const {
-  if (decoded && settings_.is_for_export) out.base64 = data::to_base64(bytes);
+  if (decoded && settings_.is_for_export) out.base64 = values::to_base64(bytes);
   const std::string_view text = decoded ? std::string_view(*decoded) : as_text(bytes);
   const bool is_json = text.size() <= json_check_bytes_max && (decoded || records::begins_like_document(text));
   matches = matches || (is_json ? search_.is_in_json(text) : search_.is_in(text));

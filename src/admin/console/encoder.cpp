@@ -6,8 +6,8 @@
 #include <utility>
 
 #include "admin/console/number_formats.hpp"
-#include "moldau/schema/framing.hpp"
 #include "core/schema/formats/schema_cache.hpp"
+#include "moldau/schema/framing.hpp"
 
 namespace moldau::console {
 namespace {

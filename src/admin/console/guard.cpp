@@ -5,10 +5,10 @@
 #include <algorithm>
 #include <utility>
 
-#include "core/config/topic_rules.hpp"
 #include "admin/console/json.hpp"
-#include "moldau/connect/config.hpp"
 #include "admin/operations/hosts.hpp"
+#include "core/config/topic_rules.hpp"
+#include "moldau/connect/config.hpp"
 
 namespace moldau::console {
 namespace {

@@ -74,7 +74,7 @@ class live_output final : public views::destination {
     std::vector<std::string_view> listed = rows_.list(query_rows_max);
     if (!rows_.has_keys()) std::ranges::reverse(listed);
     for (const std::string_view text : listed) {
-      MOLDAU_TRY_ASSIGN(const connect::value row, data::parse_record_json(text));
+      MOLDAU_TRY_ASSIGN(const connect::value row, values::parse_record_json(text));
       std::vector<connect::value> cells;
       cells.reserve(row.map_size());
       for (std::size_t i = 0; i < row.map_size(); ++i) cells.push_back(row.map_value(i));

@@ -8,8 +8,8 @@
 
 #include "admin/console/guard.hpp"
 #include "admin/console/parameters.hpp"
-#include "moldau/connect/config.hpp"
 #include "core/security/sasl/scram_keys.hpp"
+#include "moldau/connect/config.hpp"
 
 namespace moldau::console {
 namespace {

@@ -6,12 +6,12 @@
 #include <utility>
 
 #include "admin/console/json.hpp"
-#include "core/values/base64.hpp"
-#include "core/values/percent_encoding.hpp"
 #include "core/security/oauth/jwt.hpp"
 #include "core/security/oauth/token_source.hpp"
 #include "core/security/oauth/url.hpp"
 #include "core/security/sasl/scram_keys.hpp"
+#include "core/values/base64.hpp"
+#include "core/values/percent_encoding.hpp"
 
 namespace moldau::console {
 namespace {
@@ -56,12 +56,12 @@ rt::task<result<oidc_tokens>> request_tokens(rt::world& home, const oidc_options
   http::outgoing_request request{.verb = http::method::post,
                                  .headers = {{"Content-Type", "application/x-www-form-urlencoded"}},
                                  .body = std::move(form)};
-  const std::string client_id = data::percent_encode(provider.client_id);
+  const std::string client_id = values::percent_encode(provider.client_id);
   if (provider.client_secret.empty()) {
     request.body += "&client_id=" + client_id;
   } else {
     request.headers.push_back(
-        security::basic_authorization(client_id + ":" + data::percent_encode(provider.client_secret)));
+        security::basic_authorization(client_id + ":" + values::percent_encode(provider.client_secret)));
   }
   MOLDAU_CO_TRY_ASSIGN(const http::response response,
                        co_await ask_provider(home, provider, std::move(endpoint), std::move(request)));
@@ -83,7 +83,7 @@ rt::task<result<oidc_tokens>> request_tokens(rt::world& home, const oidc_options
 
 std::string oidc_attempt::challenge() const {
   std::string out =
-      data::to_base64(as_bytes(security::sasl::digest(security::sasl::mechanism::scram_sha_256, verifier)));
+      values::to_base64(as_bytes(security::sasl::digest(security::sasl::mechanism::scram_sha_256, verifier)));
   std::ranges::replace(out, '+', '-');
   std::ranges::replace(out, '/', '_');
   std::erase(out, '=');
@@ -96,21 +96,21 @@ rt::task<result<std::string>> authorization_url(rt::world& home, const oidc_opti
   co_return fmt::format(
       "{0}{1}response_type=code&client_id={2}&redirect_uri={3}&scope={4}&state={5}&code_challenge={5}"
       "&code_challenge_method=S256{6}",
-      endpoint, endpoint.contains('?') ? '&' : '?', data::percent_encode(provider.client_id),
-      data::percent_encode(attempt.redirect_url), data::percent_encode(provider.scope), attempt.challenge(),
-      provider.audience.empty() ? "" : "&audience=" + data::percent_encode(provider.audience));
+      endpoint, endpoint.contains('?') ? '&' : '?', values::percent_encode(provider.client_id),
+      values::percent_encode(attempt.redirect_url), values::percent_encode(provider.scope), attempt.challenge(),
+      provider.audience.empty() ? "" : "&audience=" + values::percent_encode(provider.audience));
 }
 
 rt::task<result<oidc_tokens>> redeem_code(rt::world& home, const oidc_options& provider, oidc_attempt attempt,
                                           std::string code) {
-  return request_tokens(
-      home, provider,
-      fmt::format("grant_type=authorization_code&code={}&redirect_uri={}&code_verifier={}", data::percent_encode(code),
-                  data::percent_encode(attempt.redirect_url), data::percent_encode(attempt.verifier)));
+  return request_tokens(home, provider,
+                        fmt::format("grant_type=authorization_code&code={}&redirect_uri={}&code_verifier={}",
+                                    values::percent_encode(code), values::percent_encode(attempt.redirect_url),
+                                    values::percent_encode(attempt.verifier)));
 }
 
 rt::task<result<oidc_tokens>> refresh_tokens(rt::world& home, const oidc_options& provider, std::string refresh_token) {
-  const std::string form = "grant_type=refresh_token&refresh_token=" + data::percent_encode(refresh_token);
+  const std::string form = "grant_type=refresh_token&refresh_token=" + values::percent_encode(refresh_token);
   MOLDAU_CO_TRY_ASSIGN(oidc_tokens out, co_await request_tokens(home, provider, form));
   if (out.refresh_token.empty()) out.refresh_token = std::move(refresh_token);
   co_return out;

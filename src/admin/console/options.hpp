@@ -9,15 +9,15 @@
 #include <string_view>
 #include <vector>
 
-#include "core/http/message.hpp"
-#include "moldau/client/admin.hpp"
-#include "moldau/client/consumer.hpp"
-#include "moldau/schema/registry_client.hpp"
 #include "admin/operations/connectors.hpp"
+#include "core/http/message.hpp"
 #include "core/security/audit/http_events.hpp"
 #include "core/security/basic_auth.hpp"
 #include "core/security/oauth/token.hpp"
 #include "core/security/tls/settings.hpp"
+#include "moldau/client/admin.hpp"
+#include "moldau/client/consumer.hpp"
+#include "moldau/schema/registry_client.hpp"
 
 namespace moldau::console {
 

@@ -8,9 +8,9 @@
 #include <utility>
 #include <vector>
 
+#include "admin/operations/connectors.hpp"
 #include "core/http/message.hpp"
 #include "moldau/core/result.hpp"
-#include "admin/operations/connectors.hpp"
 
 namespace moldau::console {
 

@@ -133,8 +133,8 @@ result<void> add_query_login(const options& settings, json& request) {
 result<json> ask_query_process(const options& settings, json request, const std::stop_token& stop,
                                const std::function<void(std::string)>& on_rows) {
   const query_options& limits = settings.queries;
-  const std::int64_t memory_mb =
-      limits.memory_mb.value_or(std::min<std::int64_t>(1024, (rt_asio::memory_limit().value_or(INT64_MAX) / 2) >> 20U));
+  const std::int64_t memory_mb = limits.memory_mb.value_or(
+      std::min<std::int64_t>(1024, (real_world::memory_limit().value_or(INT64_MAX) / 2) >> 20U));
   const std::chrono::milliseconds timeout(limits.timeout_ms);
   auto deadline = std::chrono::steady_clock::now() + timeout;
   request["memory_bytes"] = memory_mb << 20U;

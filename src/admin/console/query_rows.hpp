@@ -27,7 +27,7 @@ struct query_rows final : sql::result_sink {
   result<void> write(std::span<const connect::value> row) override {
     std::vector<std::string> cells(row.size());
     for (std::size_t i = 0; i < row.size(); ++i) {
-      MOLDAU_TRY(data::append_json(cells[i], row[i]));
+      MOLDAU_TRY(values::append_json(cells[i], row[i]));
       bytes += cells[i].size() + query_cell_bytes;
     }
     is_truncated = rows.size() == query_rows_max || bytes > query_result_bytes_max;

@@ -6,11 +6,11 @@
 
 #include "admin/console/actions.hpp"
 #include "admin/console/encoder.hpp"
-#include "moldau/client/producer.hpp"
-#include "moldau/connect/config.hpp"
 #include "admin/operations/secrets.hpp"
 #include "admin/operations/service_topics.hpp"
 #include "admin/operations/setting_effects.hpp"
+#include "moldau/client/producer.hpp"
+#include "moldau/connect/config.hpp"
 
 namespace moldau::console {
 namespace {

@@ -11,9 +11,9 @@
 #include "admin/console/record_where.hpp"
 #include "admin/console/sample.hpp"
 #include "admin/console/scan.hpp"
-#include "moldau/connect/config.hpp"
 #include "admin/operations/secrets.hpp"
 #include "core/wire/decompression_limit.hpp"
+#include "moldau/connect/config.hpp"
 
 namespace moldau::console {
 namespace {

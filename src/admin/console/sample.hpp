@@ -9,8 +9,8 @@
 #include <utility>
 #include <vector>
 
-#include "moldau/client/admin.hpp"
 #include "admin/operations/connectors.hpp"
+#include "moldau/client/admin.hpp"
 
 /// The state of the cluster and of Connect at one moment. A published sample is immutable. Unknown numbers are empty.
 namespace moldau::console {

@@ -7,12 +7,12 @@
 #include <set>
 #include <utility>
 
-#include "client/admin/log_dir_reports.hpp"
 #include "admin/console/clients.hpp"
 #include "admin/console/trends.hpp"
 #include "admin/operations/health.hpp"
 #include "admin/operations/quorum.hpp"
 #include "admin/operations/rebalances.hpp"
+#include "client/admin/log_dir_reports.hpp"
 
 namespace moldau::console {
 namespace {

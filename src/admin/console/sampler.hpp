@@ -5,11 +5,11 @@
 #include <map>
 #include <vector>
 
-#include "client/admin/log_dir_reports.hpp"
 #include "admin/console/options.hpp"
 #include "admin/console/sample.hpp"
 #include "admin/console/view_sampler.hpp"
 #include "admin/operations/risks.hpp"
+#include "client/admin/log_dir_reports.hpp"
 
 namespace moldau::console {
 

@@ -9,17 +9,17 @@
 #include <deque>
 #include <utility>
 
-#include "core/base/assert.hpp"
 #include "admin/console/api.hpp"
 #include "admin/console/embedded.hpp"
 #include "admin/console/guard.hpp"
 #include "admin/console/login.hpp"
-#include "core/http/client.hpp"
-#include "moldau/connect/config.hpp"
 #include "admin/operations/hosts.hpp"
+#include "core/base/assert.hpp"
+#include "core/http/client.hpp"
 #include "core/real_world/host.hpp"
 #include "core/security/basic_login.hpp"
 #include "core/security/tls/https.hpp"
+#include "moldau/connect/config.hpp"
 
 namespace moldau::console {
 namespace {
@@ -157,7 +157,7 @@ result<http::server::options> server_options(rt::world& home, const served_clust
   return out;
 }
 
-rt::task<void> shut_down(rt_asio::host& host, served_clusters& all, http::server& server) {
+rt::task<void> shut_down(real_world::host& host, served_clusters& all, http::server& server) {
   // The console stores nothing, so a silent worker or registry isn't worth waiting for.
   const auto limit = host.core(0).post_at(host.core(0).now() + stop_timeout, [] { std::_Exit(0); });
   rt::gate closing;
@@ -187,7 +187,7 @@ result<void> serve(std::vector<options> clusters, const std::function<void(const
   if (!has_login && !operations::is_loopback(address.host)) return login_needed(address.host);
   chosen.access.host_names.push_back(address.host);
 
-  rt_asio::host host({.cores = 1, .workers = workers});
+  real_world::host host({.cores = 1, .workers = workers});
   rt::world& home = host.core(0);
   base::metrics unserved_metrics;
   MOLDAU_TRY_ASSIGN(const auto audit_log,

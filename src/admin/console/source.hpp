@@ -8,9 +8,9 @@
 #include <optional>
 #include <utility>
 
-#include "moldau/core/result.hpp"
 #include "core/rt/task.hpp"
 #include "core/rt/world.hpp"
+#include "moldau/core/result.hpp"
 
 namespace moldau::console {
 

@@ -60,9 +60,9 @@ bool text_search::is_in_json(std::string_view json) const {
   if (is_in_any_layout(json)) return true;
   if (!json.contains('\\')) return false;
   // Python writes "ü" as an escape, which a search for that letter must find.
-  const std::string_view valid = data::json_cursor(json).take_value();
+  const std::string_view valid = values::json_cursor(json).take_value();
   std::string unescaped;
-  return data::append_unescaped_json(unescaped, valid) && is_in_any_layout(unescaped);
+  return values::append_unescaped_json(unescaped, valid) && is_in_any_layout(unescaped);
 }
 
 std::string hex_of(std::string_view bytes) {

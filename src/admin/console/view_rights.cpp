@@ -5,11 +5,11 @@
 #include <algorithm>
 #include <utility>
 
-#include "client/admin/topic_rights.hpp"
 #include "admin/console/query_process.hpp"
-#include "moldau/connect/config.hpp"
 #include "admin/operations/acl_names.hpp"
 #include "admin/operations/view_class.hpp"
+#include "client/admin/topic_rights.hpp"
+#include "moldau/connect/config.hpp"
 #include "sql/query/names.hpp"
 #include "sql/views/runner/stored_view.hpp"
 

@@ -4,9 +4,9 @@
 
 #include <algorithm>
 
-#include "core/base/assert.hpp"
 #include "admin/copy/messages.hpp"
 #include "admin/copy/planner_parts.hpp"
+#include "core/base/assert.hpp"
 
 namespace moldau::copy {
 namespace {

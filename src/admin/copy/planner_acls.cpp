@@ -6,10 +6,10 @@
 #include <optional>
 #include <utility>
 
-#include "core/base/assert.hpp"
 #include "admin/copy/acl_matching.hpp"
 #include "admin/copy/acl_scope.hpp"
 #include "admin/copy/messages.hpp"
+#include "core/base/assert.hpp"
 
 namespace moldau::copy {
 namespace {

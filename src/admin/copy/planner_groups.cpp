@@ -5,8 +5,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "core/base/assert.hpp"
 #include "admin/copy/messages.hpp"
+#include "core/base/assert.hpp"
 
 namespace moldau::copy {
 namespace {

@@ -7,9 +7,9 @@
 #include <cstdlib>
 #include <utility>
 
+#include "admin/copy/messages.hpp"
 #include "core/config/definition.hpp"
 #include "core/config/value.hpp"
-#include "admin/copy/messages.hpp"
 
 namespace moldau::copy {
 namespace {

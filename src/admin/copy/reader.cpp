@@ -5,8 +5,8 @@
 #include <chrono>
 #include <utility>
 
-#include "core/config/topic_rules.hpp"
 #include "admin/copy/messages.hpp"
+#include "core/config/topic_rules.hpp"
 
 namespace moldau::copy {
 namespace {

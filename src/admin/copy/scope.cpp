@@ -85,9 +85,9 @@ result<name_filter::pattern_list> name_filter::compile(const std::vector<std::st
   pattern_list out;
   for (const std::string& list : lists) {
     for (const std::string& text : split_pattern_list(list)) {
-      MOLDAU_TRY_ASSIGN(auto compiled, data::java_pattern::compile(text));
+      MOLDAU_TRY_ASSIGN(auto compiled, values::java_pattern::compile(text));
       if (are_principals && !text.contains(':')) {
-        MOLDAU_TRY_ASSIGN(compiled, data::java_pattern::compile("(?:User:)?(?:" + text + ")"));
+        MOLDAU_TRY_ASSIGN(compiled, values::java_pattern::compile("(?:User:)?(?:" + text + ")"));
       }
       out.emplace_back(text, std::move(compiled));
     }

@@ -58,7 +58,7 @@ class name_filter {
 
  private:
   /// Each with its text as the user wrote it.
-  using pattern_list = std::vector<std::pair<std::string, data::java_pattern>>;
+  using pattern_list = std::vector<std::pair<std::string, values::java_pattern>>;
 
   static result<pattern_list> compile(const std::vector<std::string>& lists, bool are_principals = false);
   static result<bool> matches_any(const pattern_list& patterns, const std::string& name);

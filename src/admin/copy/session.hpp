@@ -4,9 +4,9 @@
 #include <string>
 #include <utility>
 
-#include "core/base/assert.hpp"
-#include "client/await_on.hpp"
 #include "admin/copy/timing.hpp"
+#include "client/await_on.hpp"
+#include "core/base/assert.hpp"
 #include "moldau/client/admin.hpp"
 
 namespace moldau::copy {

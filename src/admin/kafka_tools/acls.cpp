@@ -3,10 +3,10 @@
 #include <set>
 #include <tuple>
 
-#include "core/config/text.hpp"
 #include "admin/kafka_tools/cluster.hpp"
 #include "admin/kafka_tools/output.hpp"
 #include "admin/kafka_tools/tools.hpp"
+#include "core/config/text.hpp"
 
 namespace moldau::kafka_tools {
 namespace {

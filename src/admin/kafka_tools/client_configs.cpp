@@ -4,10 +4,10 @@
 
 #include <cstdlib>
 
-#include "core/config/text.hpp"
-#include "core/values/java_text.hpp"
 #include "admin/kafka_tools/cluster.hpp"
 #include "admin/kafka_tools/output.hpp"
+#include "core/config/text.hpp"
+#include "core/values/java_text.hpp"
 
 namespace moldau::kafka_tools {
 namespace {
@@ -106,7 +106,7 @@ result<void> describe_client_configs(client::admin& admin, const std::vector<con
       }
     }
     std::vector<std::string> parts;
-    for (const auto& [name, value] : values) parts.push_back(name + "=" + data::java_double(value));
+    for (const auto& [name, value] : values) parts.push_back(name + "=" + values::java_double(value));
     print_out("Quota configs for {} are {}\n", fmt::join(owners, ", "), fmt::join(parts, ", "));
   }
   return may_have_credentials(entities) ? describe_credentials(admin, entities.front().name) : result<void>();

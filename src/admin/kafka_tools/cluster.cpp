@@ -67,7 +67,7 @@ result<client::admin> connect_admin(const arguments& given) {
 result<std::vector<std::string>> matching_topics(client::admin& admin, std::string pattern, bool excludes_internal) {
   std::erase(pattern, ' ');
   std::ranges::replace(pattern, ',', '|');
-  MOLDAU_TRY_ASSIGN(const auto wanted, data::java_pattern::compile(pattern.empty() ? ".*" : pattern));
+  MOLDAU_TRY_ASSIGN(const auto wanted, values::java_pattern::compile(pattern.empty() ? ".*" : pattern));
   MOLDAU_TRY_ASSIGN(const auto topics, admin.list_topics().get());
   std::vector<std::string> out;
   for (const client::listed_topic& topic : topics) {

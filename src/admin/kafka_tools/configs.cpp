@@ -4,11 +4,11 @@
 #include <array>
 #include <set>
 
-#include "core/config/text.hpp"
 #include "admin/kafka_tools/client_configs.hpp"
 #include "admin/kafka_tools/cluster.hpp"
 #include "admin/kafka_tools/output.hpp"
 #include "admin/kafka_tools/tools.hpp"
+#include "core/config/text.hpp"
 
 namespace moldau::kafka_tools {
 namespace {

@@ -1,9 +1,9 @@
 #include <mutex>
 
-#include "core/config/text.hpp"
 #include "admin/kafka_tools/cluster.hpp"
 #include "admin/kafka_tools/output.hpp"
 #include "admin/kafka_tools/tools.hpp"
+#include "core/config/text.hpp"
 #include "moldau/client/producer.hpp"
 
 namespace moldau::kafka_tools {

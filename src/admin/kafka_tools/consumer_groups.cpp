@@ -2,11 +2,11 @@
 
 #include <algorithm>
 
-#include "core/config/text.hpp"
 #include "admin/kafka_tools/cluster.hpp"
 #include "admin/kafka_tools/group_offsets.hpp"
 #include "admin/kafka_tools/output.hpp"
 #include "admin/kafka_tools/tools.hpp"
+#include "core/config/text.hpp"
 
 namespace moldau::kafka_tools {
 namespace {

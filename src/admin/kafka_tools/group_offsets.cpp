@@ -3,9 +3,9 @@
 #include <algorithm>
 
 #include "admin/cli/text/timestamps.hpp"
-#include "client/iso_duration.hpp"
 #include "admin/kafka_tools/cluster.hpp"
 #include "admin/kafka_tools/output.hpp"
+#include "client/iso_duration.hpp"
 
 namespace moldau::kafka_tools {
 namespace {

@@ -47,7 +47,7 @@ result<std::string> record_formatter::deserialize(const std::string& part, std::
   // Big-endian, with the sign extended.
   std::uint64_t bits = std::to_integer<unsigned>(bytes->front()) < 0x80 ? 0 : ~std::uint64_t{0};
   for (const std::byte one : *bytes) bits = bits << 8U | std::to_integer<std::uint64_t>(one);
-  if (type == "Double") return data::java_double(std::bit_cast<double>(bits));
+  if (type == "Double") return values::java_double(std::bit_cast<double>(bits));
   return std::to_string(std::bit_cast<std::int64_t>(bits));
 }
 

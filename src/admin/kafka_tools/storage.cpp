@@ -3,14 +3,14 @@
 #include <bit>
 
 #include "admin/cli/io/io_sources.hpp"
-#include "core/config/broker_config.hpp"
-#include "core/config/text.hpp"
 #include "admin/kafka_tools/output.hpp"
 #include "admin/kafka_tools/tools.hpp"
+#include "core/config/broker_config.hpp"
+#include "core/config/text.hpp"
+#include "core/security/sasl/scram_keys.hpp"
 #include "server/metadata/format.hpp"
 #include "server/metadata/scram.hpp"
 #include "server/raft/snapshot.hpp"
-#include "core/security/sasl/scram_keys.hpp"
 #include "server/storage/file_names.hpp"
 #include "server/storage/folder_scan.hpp"
 #include "server/storage/meta_properties.hpp"

@@ -6,13 +6,13 @@
 #include <set>
 #include <utility>
 
-#include "core/base/assert.hpp"
-#include "core/config/text.hpp"
-#include "connect/declared_keys.hpp"
 #include "admin/copy/applier.hpp"
 #include "admin/manifest/batches.hpp"
-#include "server/metadata/acls.hpp"
 #include "admin/operations/connect_cluster.hpp"
+#include "connect/declared_keys.hpp"
+#include "core/base/assert.hpp"
+#include "core/config/text.hpp"
+#include "server/metadata/acls.hpp"
 
 namespace moldau::manifest {
 namespace {

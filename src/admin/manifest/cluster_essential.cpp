@@ -5,10 +5,10 @@
 #include <ranges>
 #include <utility>
 
-#include "core/config/text.hpp"
 #include "admin/copy/acl_matching.hpp"
 #include "admin/operations/service_topics.hpp"
 #include "admin/operations/setting_effects.hpp"
+#include "core/config/text.hpp"
 
 namespace moldau::manifest {
 namespace {

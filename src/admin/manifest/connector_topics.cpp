@@ -186,7 +186,7 @@ bool is_retry_topic_of(const std::string& name, const resources& files) {
 
 bool topic_use::may_match(const std::string& topic) const {
   if (!is_regex()) return fnmatch(pattern.c_str(), topic.c_str(), 0) == 0;
-  const auto compiled = data::java_pattern::compile_for_topics(pattern);
+  const auto compiled = values::java_pattern::compile_for_topics(pattern);
   return !compiled || compiled->matches(topic).value_or(true);
 }
 

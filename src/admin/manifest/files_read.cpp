@@ -7,10 +7,10 @@
 #include <utility>
 
 #include "admin/copy/messages.hpp"
-#include "core/values/base64.hpp"
 #include "admin/manifest/binding.hpp"
 #include "admin/manifest/gaps.hpp"
 #include "admin/manifest/specs.hpp"
+#include "core/values/base64.hpp"
 
 namespace moldau::manifest {
 namespace {
@@ -178,7 +178,7 @@ class resource_collector {
     for (const yaml_node& one : document["data"].items) {
       std::string encoded = one.text;
       std::erase(encoded, '\n');
-      const auto decoded = data::from_base64(encoded);
+      const auto decoded = values::from_base64(encoded);
       values[one.key] = decoded ? *decoded : unusable("has data that isn't base64");
     }
     for (const yaml_node& one : document["stringData"].items)

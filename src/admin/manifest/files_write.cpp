@@ -7,13 +7,13 @@
 #include <cctype>
 #include <utility>
 
+#include "admin/manifest/secrets.hpp"
+#include "admin/operations/acl_names.hpp"
+#include "admin/operations/json.hpp"
 #include "core/bytes/crc32c.hpp"
 #include "core/config/text.hpp"
 #include "core/values/percent_encoding.hpp"
-#include "admin/manifest/secrets.hpp"
 #include "moldau/connect/config.hpp"
-#include "admin/operations/acl_names.hpp"
-#include "admin/operations/json.hpp"
 
 namespace moldau::manifest {
 namespace {
@@ -104,7 +104,8 @@ std::string write_user(const std::string& name, const user& one) {
     out += fmt::format(
         "  authentication:\n    type: scram-sha-{}\n    password:\n      valueFrom:\n        secretKeyRef:\n"
         "          name: {}\n          key: password\n",
-        one.credentials.contains(client::scram_mechanism::sha_512) ? 512 : 256, yaml_text(data::percent_encode(name)));
+        one.credentials.contains(client::scram_mechanism::sha_512) ? 512 : 256,
+        yaml_text(values::percent_encode(name)));
   }
   out += write_acls(one.acls);
   if (!one.quotas.empty()) out += "  quotas:\n";

@@ -5,16 +5,16 @@
 #include <algorithm>
 #include <utility>
 
-#include "core/base/assert.hpp"
-#include "core/config/value.hpp"
-#include "connect/references.hpp"
-#include "connect/url_secrets.hpp"
 #include "admin/copy/messages.hpp"
 #include "admin/manifest/binding.hpp"
 #include "admin/manifest/connector_topics.hpp"
 #include "admin/manifest/side_effects.hpp"
 #include "admin/operations/secrets.hpp"
 #include "admin/operations/setting_effects.hpp"
+#include "connect/references.hpp"
+#include "connect/url_secrets.hpp"
+#include "core/base/assert.hpp"
+#include "core/config/value.hpp"
 
 namespace moldau::manifest {
 namespace {

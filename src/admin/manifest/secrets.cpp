@@ -6,9 +6,9 @@
 #include <cctype>
 #include <utility>
 
-#include "core/config/text.hpp"
 #include "connect/references.hpp"
 #include "connect/url_secrets.hpp"
+#include "core/config/text.hpp"
 #include "core/values/percent_encoding.hpp"
 #include "moldau/connect/utf8.hpp"
 
@@ -85,10 +85,10 @@ bool hides_written_text(std::string_view written, std::string_view shown) {
 std::string masks_to_references(std::string text, std::string_view connector_name, std::string_view setting) {
   const bool is_whole = text == connect::hidden;
   for (int count = 1; text.contains(connect::hidden); ++count) {
-    text.replace(
-        text.find(connect::hidden), connect::hidden.size(),
-        fmt::format("{}{}:{}{}{}}}", secret_prefix, data::percent_encode(connector_name), data::percent_encode(setting),
-                    is_whole ? "" : ".password", count == 1 ? "" : std::to_string(count)));
+    text.replace(text.find(connect::hidden), connect::hidden.size(),
+                 fmt::format("{}{}:{}{}{}}}", secret_prefix, values::percent_encode(connector_name),
+                             values::percent_encode(setting), is_whole ? "" : ".password",
+                             count == 1 ? "" : std::to_string(count)));
   }
   return text;
 }

@@ -4,8 +4,8 @@
 #include <string>
 #include <string_view>
 
-#include "core/config/providers.hpp"
 #include "admin/manifest/resources.hpp"
+#include "core/config/providers.hpp"
 
 namespace moldau::manifest {
 

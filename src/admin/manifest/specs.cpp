@@ -5,12 +5,12 @@
 #include <cmath>
 #include <limits>
 
+#include "admin/copy/messages.hpp"
+#include "admin/operations/acl_names.hpp"
 #include "core/base/topic_name.hpp"
 #include "core/config/text.hpp"
-#include "admin/copy/messages.hpp"
 #include "core/values/percent_encoding.hpp"
 #include "moldau/connect/config.hpp"
-#include "admin/operations/acl_names.hpp"
 
 namespace moldau::manifest {
 namespace {
@@ -45,7 +45,7 @@ std::string read_authentication(const field_reader& in, const yaml_node& section
   const auto mechanism = type == types.front() ? client::scram_mechanism::sha_512 : client::scram_mechanism::sha_256;
   into.credentials[mechanism] = client::user_change().iterations;
   // Strimzi stores a generated password under this name.
-  into.password = {data::percent_encode(name), "password"};
+  into.password = {values::percent_encode(name), "password"};
   if (password.type == yaml_node::form::scalar) {
     in.refuse(password, "a file can't hold the password itself; refer to it with valueFrom.secretKeyRef");
   } else if (!password.is_null()) {

@@ -4,10 +4,10 @@
 #include <utility>
 #include <vector>
 
-#include "client/cluster/leader_calls.hpp"
 #include "admin/mirror/site.hpp"
 #include "admin/mirror/state_log.hpp"
 #include "admin/mirror/topics.hpp"
+#include "client/cluster/leader_calls.hpp"
 
 namespace moldau::mirror {
 

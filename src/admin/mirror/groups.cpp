@@ -7,11 +7,11 @@
 #include <cstdlib>
 #include <utility>
 
-#include "client/concurrently.hpp"
 #include "admin/copy/applier.hpp"
 #include "admin/copy/messages.hpp"
 #include "admin/copy/reader.hpp"
 #include "admin/mirror/log_calls.hpp"
+#include "client/concurrently.hpp"
 
 namespace moldau::mirror {
 namespace {

@@ -7,9 +7,7 @@
 #include <set>
 #include <utility>
 
-#include "core/base/metrics.hpp"
 #include "admin/copy/messages.hpp"
-#include "core/http/server.hpp"
 #include "admin/mirror/acls.hpp"
 #include "admin/mirror/checkpoints.hpp"
 #include "admin/mirror/filters.hpp"
@@ -21,6 +19,8 @@
 #include "admin/mirror/schemas.hpp"
 #include "admin/mirror/state_log.hpp"
 #include "admin/mirror/topic_follower.hpp"
+#include "core/base/metrics.hpp"
+#include "core/http/server.hpp"
 
 namespace moldau::mirror {
 namespace {

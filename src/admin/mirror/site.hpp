@@ -7,10 +7,10 @@
 #include <string>
 #include <utility>
 
-#include "client/cluster/cluster.hpp"
-#include "client/cluster/offset_calls.hpp"
 #include "admin/copy/messages.hpp"
 #include "admin/copy/session.hpp"
+#include "client/cluster/cluster.hpp"
+#include "client/cluster/offset_calls.hpp"
 #include "moldau/client/admin.hpp"
 
 /// The mirror, with and without the source's offsets. All of it runs on one core of a `world`. docs/internals/mirror.md

@@ -9,9 +9,9 @@
 #include <utility>
 #include <vector>
 
+#include "admin/mirror/log_calls.hpp"
 #include "client/concurrently.hpp"
 #include "core/config/mirror_marker.hpp"
-#include "admin/mirror/log_calls.hpp"
 #include "core/wire/batch_builder.hpp"
 
 namespace moldau::mirror {

@@ -5,10 +5,10 @@
 #include <algorithm>
 #include <utility>
 
-#include "client/concurrently.hpp"
-#include "core/config/topic_rules.hpp"
 #include "admin/copy/applier.hpp"
 #include "admin/copy/messages.hpp"
+#include "client/concurrently.hpp"
+#include "core/config/topic_rules.hpp"
 
 namespace moldau::mirror {
 

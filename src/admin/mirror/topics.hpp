@@ -9,12 +9,12 @@
 #include <string_view>
 #include <vector>
 
-#include "client/cluster/leader_calls.hpp"
-#include "core/config/mirror_marker.hpp"
-#include "core/config/topic_origin.hpp"
 #include "admin/copy/planner.hpp"
 #include "admin/mirror/site.hpp"
 #include "admin/mirror/state.hpp"
+#include "client/cluster/leader_calls.hpp"
+#include "core/config/mirror_marker.hpp"
+#include "core/config/topic_origin.hpp"
 
 namespace moldau::mirror {
 

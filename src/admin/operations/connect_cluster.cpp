@@ -5,12 +5,12 @@
 #include <algorithm>
 #include <utility>
 
+#include "admin/operations/view_class.hpp"
 #include "connect/plain_trace.hpp"
 #include "connect/url_secrets.hpp"
 #include "core/values/json.hpp"
 #include "core/values/percent_encoding.hpp"
 #include "moldau/connect/config.hpp"
-#include "admin/operations/view_class.hpp"
 
 namespace moldau::operations {
 namespace {
@@ -24,7 +24,7 @@ result<std::string> path_of(std::string_view collection, std::string_view name) 
   if (name.empty() || name == "." || name == "..") {
     return fail(errc::invalid_argument, fmt::format("Connect's REST API can't address the name '{}'.", name));
   }
-  return fmt::format("/{}/{}", collection, data::percent_encode(name));
+  return fmt::format("/{}/{}", collection, values::percent_encode(name));
 }
 
 result<json> read_worker_response(const std::string& url, const http::response& response) {
@@ -454,7 +454,7 @@ result<void> connect_cluster::set_offset(const std::string& name, const std::str
   json entry;
   for (const auto& [key, text] : {std::pair("partition", partition), std::pair("offset", offset)}) {
     // This parser limits the nesting.
-    const auto checked = data::parse_json(text);
+    const auto checked = values::parse_json(text);
     entry[key] = checked ? json::parse(text, nullptr, false) : json();
     if (!entry[key].is_object()) return fail(errc::invalid_argument, fmt::format("The {} must be a JSON object.", key));
     if (text.contains(connect::hidden))

@@ -14,12 +14,12 @@
 #include <utility>
 #include <vector>
 
-#include "server/balance/plan.hpp"
-#include "client/admin/log_dir_reports.hpp"
 #include "admin/operations/largest_topics.hpp"
 #include "admin/operations/quorum.hpp"
 #include "admin/operations/risks.hpp"
 #include "admin/operations/tiering_health.hpp"
+#include "client/admin/log_dir_reports.hpp"
+#include "server/balance/plan.hpp"
 
 namespace moldau::operations {
 namespace {

@@ -7,9 +7,9 @@
 #include <string_view>
 #include <vector>
 
+#include "admin/operations/risks.hpp"
 #include "client/admin/log_dir_reports.hpp"
 #include "moldau/client/admin.hpp"
-#include "admin/operations/risks.hpp"
 
 /// The judgement of a cluster's health. `moldau cluster health` reads the facts with `check_health`. The console reads
 /// them for each of its samples, and passes them to the same rules.

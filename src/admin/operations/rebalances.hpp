@@ -5,8 +5,8 @@
 #include <string>
 #include <vector>
 
-#include "moldau/client/admin.hpp"
 #include "core/wire/node_report.hpp"
+#include "moldau/client/admin.hpp"
 
 namespace moldau::operations {
 

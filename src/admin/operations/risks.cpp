@@ -8,9 +8,9 @@
 #include <chrono>
 #include <utility>
 
+#include "admin/operations/largest_topics.hpp"
 #include "client/admin/log_dir_reports.hpp"
 #include "client/admin/node_reports.hpp"
-#include "admin/operations/largest_topics.hpp"
 
 namespace moldau::operations {
 namespace {

@@ -6,8 +6,8 @@
 #include <string>
 #include <vector>
 
-#include "moldau/client/admin.hpp"
 #include "core/wire/node_report.hpp"
+#include "moldau/client/admin.hpp"
 
 /// The early warnings that the console and `moldau cluster health` share. Functions with an `admin` block.
 namespace moldau::operations {

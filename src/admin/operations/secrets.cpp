@@ -6,9 +6,9 @@
 #include <array>
 #include <vector>
 
+#include "admin/operations/service_topics.hpp"
 #include "connect/references.hpp"
 #include "connect/url_secrets.hpp"
-#include "admin/operations/service_topics.hpp"
 
 namespace moldau::operations {
 namespace {

@@ -3,9 +3,9 @@
 #include <string>
 #include <string_view>
 
+#include "admin/operations/connectors.hpp"
 #include "connect/setting_secrets.hpp"
 #include "moldau/core/record.hpp"
-#include "admin/operations/connectors.hpp"
 
 /// Keeps connectors' secrets from the console's pages and the tool's output. Kafka Connect's workers send them in the
 /// clear.

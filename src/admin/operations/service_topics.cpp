@@ -6,8 +6,8 @@
 #include <map>
 #include <utility>
 
-#include "core/values/json.hpp"
 #include "admin/operations/setting_effects.hpp"
+#include "core/values/json.hpp"
 
 namespace moldau::operations {
 namespace {
@@ -15,7 +15,7 @@ namespace {
 constexpr std::size_t inspected_records_max = 20;
 
 connect::value json_or_null(std::optional<bytes_view> bytes) {
-  return bytes ? data::parse_json(as_text(*bytes)).value_or(connect::value()) : connect::value();
+  return bytes ? values::parse_json(as_text(*bytes)).value_or(connect::value()) : connect::value();
 }
 
 bool has_members(const connect::value& object, std::initializer_list<std::string_view> names) {

@@ -5,8 +5,8 @@
 #include <string>
 #include <vector>
 
-#include "moldau/client/admin.hpp"
 #include "core/wire/node_report.hpp"
+#include "moldau/client/admin.hpp"
 
 /// The traffic of users and clients, for `moldau cluster clients` and the console.
 namespace moldau::operations {

@@ -2,9 +2,9 @@
 
 #include <iterator>
 
+#include "client/admin/admin_impl.hpp"
 #include "core/base/release.hpp"
 #include "core/base/topic_name.hpp"
-#include "client/admin/admin_impl.hpp"
 #include "core/wire/protocol/api_versions_request.hpp"
 #include "core/wire/protocol/api_versions_response.hpp"
 #include "core/wire/protocol/describe_cluster_request.hpp"

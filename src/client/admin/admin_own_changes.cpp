@@ -25,7 +25,7 @@ class visibility_timer {
 
   rt::task<bool> wait() {
     if (call_.is_cancelled() || of_.world().now() >= deadline_) co_return false;
-    pause_ms_ = data::backoff_ms(pause_ms_, 1, pause_max_ms);
+    pause_ms_ = values::backoff_ms(pause_ms_, 1, pause_max_ms);
     co_return co_await of_.nap(wait_time(pause_ms_));
   }
 

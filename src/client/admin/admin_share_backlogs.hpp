@@ -4,10 +4,10 @@
 #include <optional>
 #include <string>
 
+#include "core/wire/share_backlog.hpp"
 #include "moldau/client/options.hpp"
 #include "moldau/core/result.hpp"
 #include "moldau/core/topic_partition.hpp"
-#include "core/wire/share_backlog.hpp"
 
 namespace moldau::client {
 

@@ -2,8 +2,8 @@
 
 #include <vector>
 
-#include "moldau/client/admin.hpp"
 #include "core/wire/directory_status.hpp"
+#include "moldau/client/admin.hpp"
 
 namespace moldau::client {
 

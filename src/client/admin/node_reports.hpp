@@ -1,7 +1,7 @@
 #pragma once
 
-#include "moldau/client/admin.hpp"
 #include "core/wire/node_report.hpp"
+#include "moldau/client/admin.hpp"
 
 namespace moldau::client {
 

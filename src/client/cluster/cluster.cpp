@@ -6,13 +6,13 @@
 #include <algorithm>
 #include <charconv>
 
-#include "core/base/traffic_observer.hpp"
 #include "client/cluster/meaning.hpp"
 #include "client/cluster/security.hpp"
 #include "client/default_log.hpp"
 #include "client/guarded_log.hpp"
 #include "client/interceptors.hpp"
 #include "client/time.hpp"
+#include "core/base/traffic_observer.hpp"
 #include "core/values/backoff.hpp"
 #include "core/wire/protocol/find_coordinator_request.hpp"
 #include "core/wire/protocol/find_coordinator_response.hpp"
@@ -42,7 +42,7 @@ std::int64_t retry_timer::left_ms() const {
 
 rt::task<bool> retry_timer::wait() {
   const rt::duration wait = with_jitter(of_.world(), next_ms_);
-  next_ms_ = data::backoff_ms(next_ms_, 1, std::max(next_ms_, of_.options().retry_backoff_max_ms));
+  next_ms_ = values::backoff_ms(next_ms_, 1, std::max(next_ms_, of_.options().retry_backoff_max_ms));
   if (of_.world().now() + wait >= deadline_) co_return false;
   co_return co_await of_.nap(wait);
 }

@@ -13,13 +13,13 @@
 #include "client/cluster/cluster_view.hpp"
 #include "client/cluster/meaning.hpp"
 #include "client/cluster/retried_request.hpp"
-#include "moldau/client/options.hpp"
-#include "moldau/core/async.hpp"
 #include "core/peer/connection.hpp"
 #include "core/rt/event.hpp"
 #include "core/rt/spawn.hpp"
 #include "core/rt/task.hpp"
 #include "core/rt/world.hpp"
+#include "moldau/client/options.hpp"
+#include "moldau/core/async.hpp"
 
 namespace moldau::client {
 

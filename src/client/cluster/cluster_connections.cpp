@@ -92,9 +92,9 @@ void cluster::connect_in_background(broker_id id, link_use use) {
 /// attempt that succeeds after its timeout is still used, unless a later one was faster.
 rt::task<void> cluster::establish(std::shared_ptr<cluster> self, link_ptr over, rt::endpoint to) {
   const client_options& options = self->options_;
-  const std::int64_t timeout_ms = bounded_ms(
-      std::max(options.connect_timeout_ms,
-               data::backoff_ms(options.connect_timeout_ms, over->failures_in_a_row, options.connect_timeout_max_ms)));
+  const std::int64_t timeout_ms = bounded_ms(std::max(
+      options.connect_timeout_ms,
+      values::backoff_ms(options.connect_timeout_ms, over->failures_in_a_row, options.connect_timeout_max_ms)));
   const auto is_awaited = [over, attempt = over->attempt] { return over->connecting && over->attempt == attempt; };
   std::unique_ptr<rt::timer> deadline;
   if (timeout_ms > 0) {
@@ -178,7 +178,7 @@ void cluster::on_disconnected(link& of, const error& why) {
 
 void cluster::lost(link& of, error why) {
   const std::int64_t wait_ms =
-      data::backoff_ms(options_.reconnect_backoff_ms, of.failures_in_a_row, options_.reconnect_backoff_max_ms);
+      values::backoff_ms(options_.reconnect_backoff_ms, of.failures_in_a_row, options_.reconnect_backoff_max_ms);
   ++of.failures_in_a_row;
   of.at->last_lost = world_.now();
   of.at->failure = why;

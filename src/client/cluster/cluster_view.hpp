@@ -7,10 +7,10 @@
 #include <string_view>
 #include <vector>
 
-#include "moldau/core/errc.hpp"
-#include "moldau/core/ids.hpp"
 #include "core/rt/transport.hpp"
 #include "core/wire/protocol/metadata_response.hpp"
+#include "moldau/core/errc.hpp"
+#include "moldau/core/ids.hpp"
 
 namespace moldau::client {
 

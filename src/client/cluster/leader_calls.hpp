@@ -13,8 +13,8 @@
 #include "client/cluster/cluster.hpp"
 #include "client/cluster/meaning.hpp"
 #include "client/concurrently.hpp"
-#include "moldau/client/admin.hpp"
 #include "core/rt/task.hpp"
+#include "moldau/client/admin.hpp"
 
 namespace moldau::client {
 

@@ -8,9 +8,9 @@
 
 #include "client/cluster/cluster.hpp"
 #include "client/cluster/leader_calls.hpp"
+#include "core/rt/task.hpp"
 #include "moldau/client/admin.hpp"
 #include "moldau/client/consumer.hpp"
-#include "core/rt/task.hpp"
 
 namespace moldau::client {
 

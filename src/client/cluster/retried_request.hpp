@@ -4,10 +4,10 @@
 #include <string>
 #include <utility>
 
-#include "moldau/core/ids.hpp"
-#include "moldau/core/result.hpp"
 #include "core/peer/connection.hpp"
 #include "core/rt/task.hpp"
+#include "moldau/core/ids.hpp"
+#include "moldau/core/result.hpp"
 
 /// The arguments of `cluster::with_retries`, in a form that its loop can use without being a template.
 namespace moldau::client {

@@ -6,11 +6,11 @@
 #include <string_view>
 #include <vector>
 
-#include "moldau/client/options.hpp"
 #include "core/peer/security.hpp"
 #include "core/rt/file.hpp"
 #include "core/rt/task.hpp"
 #include "core/rt/world.hpp"
+#include "moldau/client/options.hpp"
 
 namespace moldau::client {
 

@@ -6,10 +6,10 @@
 #include <initializer_list>
 #include <string_view>
 
-#include "core/base/assert.hpp"
 #include "client/cluster/offset_calls.hpp"
 #include "client/consumer/time_lookup.hpp"
 #include "client/time.hpp"
+#include "core/base/assert.hpp"
 #include "core/values/backoff.hpp"
 
 namespace moldau::client {
@@ -246,7 +246,7 @@ rt::task<void> committer::send_all([[maybe_unused]] std::shared_ptr<void> keep) 
   while (!queue_.empty()) {
     const result<void> sent = co_await send_next();
     const rt::duration pause = sent ? rt::duration::zero() : with_jitter(cluster_->world(), backoff_ms);
-    backoff_ms = sent ? first_ms : data::backoff_ms(backoff_ms, 1, longest_ms);
+    backoff_ms = sent ? first_ms : values::backoff_ms(backoff_ms, 1, longest_ms);
     for (const auto& one : queue_) {
       if (!sent && !one->outcome && now() + pause >= one->deadline) one->outcome = sent;
     }

@@ -13,9 +13,9 @@
 #include "client/cluster/cluster.hpp"
 #include "client/consumer/consumer_partition.hpp"
 #include "client/group/member_session.hpp"
-#include "moldau/client/admin.hpp"
 #include "core/rt/event.hpp"
 #include "core/rt/spawn.hpp"
+#include "moldau/client/admin.hpp"
 
 namespace moldau::client {
 

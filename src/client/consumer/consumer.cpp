@@ -281,7 +281,7 @@ async<void> consumer::subscribe(std::vector<std::string> topics, rebalance_liste
 }
 
 async<void> consumer::subscribe_matching(std::string expression, rebalance_listener listener) {
-  MOLDAU_TRY_ASSIGN(const data::java_pattern compiled, data::java_pattern::compile_for_topics(expression));
+  MOLDAU_TRY_ASSIGN(const values::java_pattern compiled, values::java_pattern::compile_for_topics(expression));
   return impl_->start_change([self = impl_, compiled, listener = std::move(listener)] {
     return self->in_turn([=] { return self->subscribe({}, compiled, listener); });
   });

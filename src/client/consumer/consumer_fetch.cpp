@@ -177,7 +177,7 @@ rt::task<void> consumer::impl::refresh_leaders() {
     if (leaderless().empty()) break;
     pump();
     co_await wait_ms(backoff_ms);
-    backoff_ms = data::backoff_ms(backoff_ms, 1, std::max(backoff_ms, options_.client.retry_backoff_max_ms));
+    backoff_ms = values::backoff_ms(backoff_ms, 1, std::max(backoff_ms, options_.client.retry_backoff_max_ms));
   }
   refreshing_ = false;
   pump();

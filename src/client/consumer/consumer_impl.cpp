@@ -187,7 +187,7 @@ rt::task<result<void>> consumer::impl::assign(std::map<topic_partition, std::opt
 }
 
 rt::task<result<void>> consumer::impl::subscribe(std::vector<std::string> topics,
-                                                 std::optional<data::java_pattern> pattern,
+                                                 std::optional<values::java_pattern> pattern,
                                                  rebalance_listener listener) {
   const auto self = shared_from_this();
   if (is_closing()) co_return std::unexpected(closed_error());

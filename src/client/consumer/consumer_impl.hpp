@@ -25,11 +25,11 @@
 #include "client/group/group_protocol.hpp"
 #include "client/group/group_session.hpp"
 #include "client/runtime.hpp"
+#include "core/rt/event.hpp"
+#include "core/rt/spawn.hpp"
 #include "core/values/java_pattern.hpp"
 #include "moldau/client/admin.hpp"
 #include "moldau/client/consumer.hpp"
-#include "core/rt/event.hpp"
-#include "core/rt/spawn.hpp"
 
 namespace moldau::client {
 
@@ -72,7 +72,7 @@ class consumer::impl final : public group_user,
   ~impl() override;
 
   rt::task<result<void>> assign(std::map<topic_partition, std::optional<offset>> positions);
-  rt::task<result<void>> subscribe(std::vector<std::string> topics, std::optional<data::java_pattern> pattern,
+  rt::task<result<void>> subscribe(std::vector<std::string> topics, std::optional<values::java_pattern> pattern,
                                    rebalance_listener listener);
   rt::task<result<void>> unsubscribe();
   /// Runs one such change of what is read after the other, in the order of the calls.

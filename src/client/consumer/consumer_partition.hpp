@@ -8,12 +8,12 @@
 #include <utility>
 #include <vector>
 
-#include "core/base/assert.hpp"
 #include "client/cluster/partition_key.hpp"
+#include "core/base/assert.hpp"
+#include "core/rt/world.hpp"
 #include "moldau/client/consumer.hpp"
 #include "moldau/core/ids.hpp"
 #include "moldau/core/topic_partition.hpp"
-#include "core/rt/world.hpp"
 
 namespace moldau::client {
 

@@ -3,12 +3,12 @@
 #include <cstdint>
 #include <string_view>
 
+#include "core/wire/protocol/fetch_response.hpp"
+#include "core/wire/reader.hpp"
 #include "moldau/core/bytes.hpp"
 #include "moldau/core/errc.hpp"
 #include "moldau/core/ids.hpp"
 #include "moldau/core/result.hpp"
-#include "core/wire/protocol/fetch_response.hpp"
-#include "core/wire/reader.hpp"
 
 namespace moldau::client {
 

@@ -6,10 +6,10 @@
 #include <vector>
 
 #include "client/cluster/partition_key.hpp"
+#include "core/wire/protocol/fetch_request.hpp"
 #include "moldau/core/errc.hpp"
 #include "moldau/core/ids.hpp"
 #include "moldau/core/topic_partition.hpp"
-#include "core/wire/protocol/fetch_request.hpp"
 
 namespace moldau::client {
 

@@ -10,14 +10,14 @@
 #include <set>
 #include <vector>
 
-#include "core/bytes/buffer_pool.hpp"
 #include "client/consumer/record_decoder.hpp"
-#include "moldau/client/consumer.hpp"
-#include "moldau/core/bytes.hpp"
+#include "core/bytes/buffer_pool.hpp"
 #include "core/wire/arena.hpp"
 #include "core/wire/compression.hpp"
 #include "core/wire/protocol/fetch_response.hpp"
 #include "core/wire/record_batch.hpp"
+#include "moldau/client/consumer.hpp"
+#include "moldau/core/bytes.hpp"
 
 namespace moldau::client {
 

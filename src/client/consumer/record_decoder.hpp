@@ -4,10 +4,10 @@
 #include <cstdint>
 #include <vector>
 
+#include "core/wire/record_batch.hpp"
 #include "moldau/core/bytes.hpp"
 #include "moldau/core/ids.hpp"
 #include "moldau/core/record.hpp"
-#include "core/wire/record_batch.hpp"
 
 namespace moldau::client {
 

@@ -48,7 +48,7 @@ struct group_subscription {
   std::shared_ptr<member_session> session;
   /// Sorted. With a pattern, the topics that match it.
   std::vector<std::string> topics;
-  std::optional<data::java_pattern> pattern;
+  std::optional<values::java_pattern> pattern;
   /// Shared with the calls that the listener still has to get.
   std::shared_ptr<rebalance_listener> listener = std::make_shared<rebalance_listener>();
 

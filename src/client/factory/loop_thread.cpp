@@ -41,16 +41,16 @@ constinit std::atomic<std::int64_t> forks = 0;
 }  // namespace
 
 std::unique_ptr<rt::loop_thread> make_loop_thread(std::function<void(log_severity, std::string_view)> log) {
-  return rt_asio::start_loop_thread({.workers = 2, .log = std::make_shared<function_log>(std::move(log))});
+  return real_world::start_loop_thread({.workers = 2, .log = std::make_shared<function_log>(std::move(log))});
 }
 
 std::move_only_function<void() const> make_signal_safe_post(rt::world& world, rt::work work) {
-  return rt_asio::make_signal_safe_post(world, std::move(work));
+  return real_world::make_signal_safe_post(world, std::move(work));
 }
 
 rt::file_system& real_files() {
   // Never destroyed: a global client may read its certificates while it closes at exit.
-  static auto* const files = new rt_asio::posix_file_system;
+  static auto* const files = new real_world::posix_file_system;
   return *files;
 }
 

@@ -137,7 +137,7 @@ void consumer_session::back_off() {
   const client_options& chosen = cluster_->options();
   const std::int64_t first_ms = std::max<std::int64_t>(chosen.retry_backoff_ms, 10);
   const std::int64_t wait_ms =
-      data::backoff_ms(first_ms, failures_in_a_row_, std::max(first_ms, chosen.retry_backoff_max_ms));
+      values::backoff_ms(first_ms, failures_in_a_row_, std::max(first_ms, chosen.retry_backoff_max_ms));
   failures_in_a_row_ = std::min(failures_in_a_row_ + 1, 64);
   not_before_ = cluster_->world().now() + with_jitter(cluster_->world(), wait_ms);
   next_heartbeat_ = not_before_;

@@ -5,9 +5,9 @@
 #include <string_view>
 #include <utility>
 
+#include "core/rt/world.hpp"
 #include "moldau/core/errc.hpp"
 #include "moldau/core/result.hpp"
-#include "core/rt/world.hpp"
 
 namespace moldau::client {
 

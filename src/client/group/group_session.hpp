@@ -11,12 +11,12 @@
 #include "client/cluster/cluster.hpp"
 #include "client/group/group_membership.hpp"
 #include "client/group/member_session.hpp"
-#include "moldau/client/assignor.hpp"
-#include "moldau/client/group_member.hpp"
 #include "core/rt/event.hpp"
 #include "core/rt/spawn.hpp"
 #include "core/rt/task.hpp"
 #include "core/wire/protocol/join_group_response.hpp"
+#include "moldau/client/assignor.hpp"
+#include "moldau/client/group_member.hpp"
 
 namespace moldau::client {
 

@@ -7,10 +7,10 @@
 #include <string_view>
 
 #include "client/group/group_membership.hpp"
-#include "moldau/client/group_metadata.hpp"
 #include "core/rt/event.hpp"
 #include "core/rt/spawn.hpp"
 #include "core/rt/task.hpp"
+#include "moldau/client/group_metadata.hpp"
 
 namespace moldau::client {
 

@@ -10,8 +10,8 @@
 #include <vector>
 
 #include "client/producer/producer_batch.hpp"
-#include "moldau/core/result.hpp"
 #include "core/wire/compression.hpp"
+#include "moldau/core/result.hpp"
 
 namespace moldau::client {
 

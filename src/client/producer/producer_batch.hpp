@@ -8,12 +8,12 @@
 #include <utility>
 #include <vector>
 
+#include "core/rt/world.hpp"
+#include "core/wire/batch_builder.hpp"
 #include "moldau/client/producer.hpp"
 #include "moldau/core/async.hpp"
 #include "moldau/core/bytes.hpp"
 #include "moldau/core/ids.hpp"
-#include "core/rt/world.hpp"
-#include "core/wire/batch_builder.hpp"
 
 namespace moldau::client {
 

@@ -15,11 +15,11 @@
 #include "client/producer/partitioning.hpp"
 #include "client/producer/producer_topics.hpp"
 #include "client/runtime.hpp"
-#include "moldau/client/producer.hpp"
 #include "core/rt/event.hpp"
 #include "core/rt/spawn.hpp"
 #include "core/wire/protocol/produce_request.hpp"
 #include "core/wire/protocol/produce_response.hpp"
+#include "moldau/client/producer.hpp"
 
 namespace moldau::client {
 

@@ -3,8 +3,8 @@
 #include <algorithm>
 
 #include "client/property_reader.hpp"
-#include "moldau/client/producer.hpp"
 #include "core/wire/compression.hpp"
+#include "moldau/client/producer.hpp"
 
 namespace moldau::client {
 

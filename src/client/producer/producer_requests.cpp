@@ -2,12 +2,12 @@
 
 #include <algorithm>
 
-#include "core/base/release.hpp"
 #include "client/cluster/meaning.hpp"
 #include "client/default_log.hpp"
 #include "client/producer/producer_impl.hpp"
 #include "client/time.hpp"
 #include "client/transactions/producer_transactions.hpp"
+#include "core/base/release.hpp"
 #include "core/values/backoff.hpp"
 #include "core/wire/protocol/api_versions_request.hpp"
 #include "core/wire/protocol/api_versions_response.hpp"
@@ -369,8 +369,8 @@ void producer::impl::give_outcome(batch_ptr batch, batch_outcome outcome, std::v
 }
 
 rt::time_point producer::impl::retry_at(int attempts) const {
-  return later(now(),
-               data::backoff_ms(options_.client.retry_backoff_ms, attempts - 1, options_.client.retry_backoff_max_ms));
+  return later(
+      now(), values::backoff_ms(options_.client.retry_backoff_ms, attempts - 1, options_.client.retry_backoff_max_ms));
 }
 
 }  // namespace moldau::client

@@ -5,9 +5,9 @@
 #include <string>
 #include <vector>
 
-#include "moldau/core/topic_partition.hpp"
 #include "core/rt/world.hpp"
 #include "core/wire/protocol/share_acknowledge_request.hpp"
+#include "moldau/core/topic_partition.hpp"
 
 namespace moldau::client {
 

@@ -8,8 +8,8 @@
 
 #include "client/consumer/fetched.hpp"
 #include "client/share/acknowledgement_queue.hpp"
-#include "moldau/client/share_consumer.hpp"
 #include "core/wire/protocol/share_fetch_response.hpp"
+#include "moldau/client/share_consumer.hpp"
 
 namespace moldau::client {
 

@@ -14,7 +14,7 @@ class share_backoff {
   void on_failure(cluster& of) { on_failure(of, of.options().retry_backoff_max_ms); }
   void on_failure(cluster& of, std::int64_t max_ms) {
     const std::int64_t first_ms = std::max<std::int64_t>(of.options().retry_backoff_ms, 10);
-    const std::int64_t wait_ms = data::backoff_ms(first_ms, failures_, std::max(first_ms, max_ms));
+    const std::int64_t wait_ms = values::backoff_ms(first_ms, failures_, std::max(first_ms, max_ms));
     failures_ = std::min(failures_ + 1, 64);
     not_before_ = of.world().now() + with_jitter(of.world(), wait_ms);
   }

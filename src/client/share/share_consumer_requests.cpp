@@ -3,9 +3,9 @@
 
 #include <algorithm>
 
-#include "core/base/assert.hpp"
 #include "client/share/share_consumer_impl.hpp"
 #include "client/time.hpp"
+#include "core/base/assert.hpp"
 #include "core/wire/protocol/share_acknowledge_response.hpp"
 #include "core/wire/protocol/share_fetch_request.hpp"
 

@@ -7,12 +7,12 @@
 #include "core/bytes/endian.hpp"
 #include "core/peer/frame_reader.hpp"
 #include "core/rt/spawn.hpp"
-#include "testing/sim/simulator.hpp"
 #include "core/wire/protocol/api_versions_request.hpp"
 #include "core/wire/protocol/api_versions_response.hpp"
 #include "core/wire/protocol/metadata_request.hpp"
 #include "core/wire/protocol/metadata_response.hpp"
 #include "core/wire/writer.hpp"
+#include "testing/sim/simulator.hpp"
 
 namespace moldau::client {
 

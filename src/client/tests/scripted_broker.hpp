@@ -12,7 +12,6 @@
 #include "core/rt/event.hpp"
 #include "core/rt/spawn.hpp"
 #include "core/rt/task.hpp"
-#include "testing/sim/simulator.hpp"
 #include "core/wire/protocol/api_keys.hpp"
 #include "core/wire/protocol/api_versions_response.hpp"
 #include "core/wire/protocol/init_producer_id_response.hpp"
@@ -23,6 +22,7 @@
 #include "core/wire/protocol/request_header.hpp"
 #include "core/wire/record_batch.hpp"
 #include "core/wire/record_reader.hpp"
+#include "testing/sim/simulator.hpp"
 
 namespace moldau::client {
 

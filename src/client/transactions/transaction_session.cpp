@@ -4,9 +4,9 @@
 
 #include <algorithm>
 
-#include "core/base/release.hpp"
 #include "client/cluster/leader_calls.hpp"
 #include "client/time.hpp"
+#include "core/base/release.hpp"
 #include "core/values/backoff.hpp"
 #include "core/wire/protocol/add_offsets_to_txn_request.hpp"
 #include "core/wire/protocol/add_offsets_to_txn_response.hpp"
@@ -111,8 +111,8 @@ rt::task<result<void>> transaction_session::call(exchange& how, Ask ask) {
       // The previous transaction's markers usually take a millisecond or two.
       const std::int64_t wait_ms =
           why.code == errc::concurrent_transactions
-              ? data::backoff_ms(1, waits_for_markers++, options.retry_backoff_ms)
-              : data::backoff_ms(options.retry_backoff_ms, other_waits++, options.retry_backoff_max_ms);
+              ? values::backoff_ms(1, waits_for_markers++, options.retry_backoff_ms)
+              : values::backoff_ms(options.retry_backoff_ms, other_waits++, options.retry_backoff_max_ms);
       const bool is_open = co_await cluster_->nap(with_jitter(cluster_->world(), wait_ms));
       if (is_open && (!how.is_wanted || how.is_wanted())) continue;
       if (!is_open) why = {errc::closed, "the producer has been closed"};

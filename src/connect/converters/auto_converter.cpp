@@ -49,7 +49,7 @@ result<void> auto_converter::configure(const settings& with, bool is_key) {
   has_registry_ = !with.text("schema.registry.url").empty();
   MOLDAU_TRY_ASSIGN(configured_form_, records::parse_form(detail::trim(with.text("form"))));
   records::reader_options options{
-      .is_key = is_key, .form = configured_form_, .fractions = data::json_fractions::float64};
+      .is_key = is_key, .form = configured_form_, .fractions = values::json_fractions::float64};
   if (has_registry_) {
     MOLDAU_TRY_ASSIGN(options.registry, make_registry_client(with));
   } else if (needs_registry(configured_form_)) {
@@ -184,7 +184,7 @@ result<std::optional<shared_bytes>> auto_converter::to_bytes(std::string_view to
   if (in.is_null()) return std::nullopt;
   if (as == form::json) {
     std::string json;
-    MOLDAU_TRY(data::append_json(json, data::to_readable(type, in)));
+    MOLDAU_TRY(values::append_json(json, values::to_readable(type, in)));
     return shared_bytes::copy_of(as_bytes(json));
   }
   if ((as == form::text && in.kind() == value_kind::string) || (as == form::bytes && in.kind() == value_kind::bytes)) {

@@ -71,10 +71,11 @@ result<void> json_converter::configure(const settings& with, bool is_key) {
   replaces_null_ = with.flag("replace.null.with.default");
   cache_size_ = static_cast<std::size_t>(std::max<std::int64_t>(with.integer("schemas.cache.size"), 0));
   is_key_ = is_key;
-  envelopes_ = data::envelope_reader({.replaces_null = replaces_null_, .cached_schemas_max = cache_size_});
+  envelopes_ = values::envelope_reader({.replaces_null = replaces_null_, .cached_schemas_max = cache_size_});
   if (has_schemas_ && !with.text("schema.content").empty()) {
-    MOLDAU_TRY_ASSIGN(const value json, data::parse_json(with.text("schema.content"), data::json_fractions::decimal));
-    MOLDAU_TRY_ASSIGN(fixed_, data::schema_from_json(json, replaces_null_));
+    MOLDAU_TRY_ASSIGN(const value json,
+                      values::parse_json(with.text("schema.content"), values::json_fractions::decimal));
+    MOLDAU_TRY_ASSIGN(fixed_, values::schema_from_json(json, replaces_null_));
   }
   return {};
 }
@@ -99,14 +100,15 @@ schema json_converter::find_readable_type(const schema& type, const value& in) c
     if (in.kind() == value_kind::time) return schema::time();
     return in.kind() == value_kind::timestamp ? schema::timestamp() : schema();
   }
-  const data::logical_kind kind = data::logical_type_of(type).kind;
-  return (kind == data::logical_kind::decimal ? has_readable_decimals_ : kind != data::logical_kind::none) ? type
-                                                                                                           : schema();
+  const values::logical_kind kind = values::logical_type_of(type).kind;
+  return (kind == values::logical_kind::decimal ? has_readable_decimals_ : kind != values::logical_kind::none)
+             ? type
+             : schema();
 }
 
 result<void> json_converter::append(std::string& to, const schema& type, const value& in) const {
   if (in.is_null()) {
-    if (!type) return data::append_json(to, in);
+    if (!type) return values::append_json(to, in);
     if (const auto instead = type.default_value(); instead && replaces_null_ && !instead->is_null()) {
       return append(to, type, *instead);
     }
@@ -116,7 +118,7 @@ result<void> json_converter::append(std::string& to, const schema& type, const v
   }
   if (has_readable_times_) {
     if (const schema logical = find_readable_type(type, in))
-      return data::append_json(to, data::to_readable(logical, in));
+      return values::append_json(to, values::to_readable(logical, in));
   }
   const bool is_time =
       in.kind() == value_kind::date || in.kind() == value_kind::time || in.kind() == value_kind::timestamp;
@@ -124,9 +126,9 @@ result<void> json_converter::append(std::string& to, const schema& type, const v
   if (!type && in.kind() != value_kind::structure) return append_plain(to, type, in);
   const schema& known = type ? type : in.type();
   // Most fields have no logical type, and a call into another library for each of them is slow.
-  const value_kind kind = known.name().empty() ? static_cast<value_kind>(known.type()) : data::kind_of(known);
+  const value_kind kind = known.name().empty() ? static_cast<value_kind>(known.type()) : values::kind_of(known);
   if (in.kind() != kind) {
-    return bad_data("a value isn't what its schema says: " + std::string(data::json_type_name(known.type())));
+    return bad_data("a value isn't what its schema says: " + std::string(values::json_type_name(known.type())));
   }
   switch (kind) {
     case value_kind::structure:
@@ -146,7 +148,7 @@ result<void> json_converter::append(std::string& to, const schema& type, const v
 }
 
 result<void> json_converter::append_plain(std::string& to, const schema& type, const value& in) const {
-  if (in.kind() != value_kind::array && in.kind() != value_kind::map) return data::append_json(to, in);
+  if (in.kind() != value_kind::array && in.kind() != value_kind::map) return values::append_json(to, in);
   if (in.kind() == value_kind::map) return append_map(to, type, in);
   to.push_back('[');
   for (const value& one : in.items()) {
@@ -164,7 +166,7 @@ result<void> json_converter::append_structure(std::string& to, const schema& typ
   to.push_back('{');
   for (std::size_t i = 0; i < type.field_count(); ++i) {
     if (i > 0) to.push_back(',');
-    data::append_json_string(to, type.field_name(i));
+    values::append_json_string(to, type.field_name(i));
     to.push_back(':');
     MOLDAU_TRY(append(to, type.field_type(i), in.items()[i]));
   }
@@ -187,7 +189,7 @@ result<void> json_converter::append_map(std::string& to, const schema& type, con
     if (is_object) {
       if (in.map_key(i).kind() != value_kind::string)
         return bad_data("a map's key isn't the text that its schema says");
-      MOLDAU_TRY(data::append_json(to, in.map_key(i)));
+      MOLDAU_TRY(values::append_json(to, in.map_key(i)));
       to.push_back(':');
       MOLDAU_TRY(append(to, items, in.map_value(i)));
     } else {
@@ -204,13 +206,13 @@ result<void> json_converter::append_map(std::string& to, const schema& type, con
 
 result<void> json_converter::append_decimal(std::string& to, const schema& type, const value& in) const {
   if (has_numeric_decimals_) {
-    to += data::java_text(in);
+    to += values::java_text(in);
     return {};
   }
   if (in.scale() != type.scale()) return bad_data("a decimal has another scale than its schema");
   has_written_bare_base64_ = !has_schemas_;
   to.push_back('"');
-  data::append_base64(to, in.bytes());
+  values::append_base64(to, in.bytes());
   to.push_back('"');
   return {};
 }
@@ -227,7 +229,7 @@ result<std::string_view> json_converter::schema_text(const schema& type) {
 
 result<void> json_converter::append_schema(std::string& to, const schema& type) const {
   to += R"({"type":")";
-  to += data::json_type_name(type.type());
+  to += values::json_type_name(type.type());
   to += '"';
   if (type.type() == schema_type::map) {
     to += R"(,"keys":)";
@@ -244,7 +246,7 @@ result<void> json_converter::append_schema(std::string& to, const schema& type) 
       MOLDAU_TRY(append_schema(to, type.field_type(i)));
       to.back() = ',';
       to += R"("field":)";
-      data::append_json_string(to, type.field_name(i));
+      values::append_json_string(to, type.field_name(i));
       to += '}';
     }
     to += ']';
@@ -252,19 +254,19 @@ result<void> json_converter::append_schema(std::string& to, const schema& type) 
   to += type.is_optional() ? R"(,"optional":true)" : R"(,"optional":false)";
   if (!type.name().empty()) {
     to += R"(,"name":)";
-    data::append_json_string(to, type.name());
+    values::append_json_string(to, type.name());
   }
   if (type.version()) to += R"(,"version":)" + std::to_string(*type.version());
   if (!type.doc().empty()) {
     to += R"(,"doc":)";
-    data::append_json_string(to, type.doc());
+    values::append_json_string(to, type.doc());
   }
   if (!type.parameters().empty()) {
     to += R"(,"parameters":{)";
     for (const abi::pair& one : type.parameters()) {
-      data::append_json_string(to, detail::view(one.name));
+      values::append_json_string(to, detail::view(one.name));
       to += ':';
-      data::append_json_string(to, detail::view(one.value));
+      values::append_json_string(to, detail::view(one.value));
       to += ',';
     }
     to.back() = '}';
@@ -285,8 +287,8 @@ result<typed_value> json_converter::from_bytes(std::string_view, std::optional<b
     return typed_value{{}, std::move(json)};
   }
   if (fixed_) {
-    MOLDAU_TRY_ASSIGN(const value json, data::parse_json(text, data::json_fractions::decimal));
-    MOLDAU_TRY_ASSIGN(value got, data::value_from_json(fixed_, json, replaces_null_));
+    MOLDAU_TRY_ASSIGN(const value json, values::parse_json(text, values::json_fractions::decimal));
+    MOLDAU_TRY_ASSIGN(value got, values::value_from_json(fixed_, json, replaces_null_));
     return typed_value{fixed_, std::move(got)};
   }
   MOLDAU_TRY_ASSIGN(auto opened, envelopes_.read(text));

@@ -54,8 +54,8 @@ class json_converter final : public lending_converter {
   schema fixed_;
   std::unordered_map<abi::schema*, std::pair<schema, std::string>> texts_;
   std::string buffer_;
-  data::envelope_reader envelopes_{data::envelope_reader::options()};
-  data::quick_json_reader schemaless_{{.keeps_notation = true}};
+  values::envelope_reader envelopes_{values::envelope_reader::options()};
+  values::quick_json_reader schemaless_{{.keeps_notation = true}};
 };
 
 }  // namespace moldau::connect

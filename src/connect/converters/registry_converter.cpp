@@ -8,12 +8,12 @@
 #include "connect/converters/compatible_schemas.hpp"
 #include "connect/converters/protobuf_subjects.hpp"
 #include "connect/data/leaf_walk.hpp"
-#include "moldau/connect/connector.hpp"
-#include "moldau/schema/framing.hpp"
 #include "core/schema/definitions.hpp"
 #include "core/schema/formats/variants.hpp"
 #include "core/schema/original_names.hpp"
 #include "core/security/tls/settings.hpp"
+#include "moldau/connect/connector.hpp"
+#include "moldau/schema/framing.hpp"
 
 namespace moldau::connect {
 namespace {

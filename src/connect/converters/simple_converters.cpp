@@ -66,7 +66,7 @@ typed_value read_header(std::string_view text) {
   const value_kind kind = guessed.value.kind();
   if ((kind >= value_kind::int8 && kind <= value_kind::float64) || kind == value_kind::decimal) {
     for (const schema_type type : {schema_type::float32, schema_type::float64}) {
-      if (const auto number = data::parse_number(text, type); number && keeps_text(*number))
+      if (const auto number = values::parse_number(text, type); number && keeps_text(*number))
         return {schema::of(type), *number};
     }
     if (const auto number = parse_decimal(text); number && keeps_text(*number)) {
@@ -98,7 +98,7 @@ result<void> string_converter::configure(const settings& with, bool) {
 result<std::optional<bytes_view>> string_converter::lend(const schema&, const value& in) {
   if (in.is_null()) return std::nullopt;
   if (in.kind() == value_kind::string && !is_latin1_ && !is_ascii_) return in.bytes();
-  text_ = data::java_text(in);
+  text_ = values::java_text(in);
   if (is_ascii_ && ascii_length(text_) < text_.size()) return bad_data("the text has a character that US-ASCII lacks");
   if (is_latin1_) {
     MOLDAU_TRY_ASSIGN(text_, utf8_to_latin1(text_));

@@ -27,10 +27,10 @@ constexpr std::pair<std::string_view, int> zone_names[] = {
     {"WEST", 1},        {"WET", 0},  {"CEST", 2}, {"CET", 1},  {"EEST", 3}, {"EET", 2}};
 
 std::int64_t java_days(std::int64_t year, std::int64_t month, std::int64_t day) {
-  return data::to_days(year, month, day, data::calendar::java_util);
+  return values::to_days(year, month, day, values::calendar::java_util);
 }
-data::civil_date java_civil(std::int64_t days) {
-  return data::to_civil(days, data::calendar::java_util);
+values::civil_date java_civil(std::int64_t days) {
+  return values::to_civil(days, values::calendar::java_util);
 }
 
 bool is_numeric(const date_format::piece& piece) {
@@ -39,8 +39,8 @@ bool is_numeric(const date_format::piece& piece) {
 }
 
 /// The number that a pattern letter stands for.
-std::int64_t field_of(char letter, std::int64_t days, const data::civil_date& date, std::int64_t ms) {
-  const std::int64_t weekday = data::weekday_of(days);
+std::int64_t field_of(char letter, std::int64_t days, const values::civil_date& date, std::int64_t ms) {
+  const std::int64_t weekday = values::weekday_of(days);
   const std::int64_t saturday = days + 6 - weekday;
   const std::int64_t hour = ms / 3'600'000;
   switch (letter) {
@@ -80,7 +80,7 @@ std::int64_t field_of(char letter, std::int64_t days, const data::civil_date& da
   }
 }
 
-std::string_view name_of_field(const date_format::piece& piece, std::int64_t days, const data::civil_date& date,
+std::string_view name_of_field(const date_format::piece& piece, std::int64_t days, const values::civil_date& date,
                                std::int64_t ms) {
   const std::size_t length = piece.count <= 3 ? 3 : std::string_view::npos;
   switch (piece.letter) {
@@ -90,9 +90,9 @@ std::string_view name_of_field(const date_format::piece& piece, std::int64_t day
     case 'L':
       return month_names[date.month - 1].substr(0, length);
     case 'E':
-      return day_names[data::weekday_of(days)].substr(0, length);
+      return day_names[values::weekday_of(days)].substr(0, length);
     case 'a':
-      return half_day_names[ms / (data::ms_per_day / 2)];
+      return half_day_names[ms / (values::ms_per_day / 2)];
     case 'z':
       return piece.count <= 3 ? "UTC" : utc_long_name;
     case 'Z':
@@ -189,7 +189,7 @@ class date_fields {
   void set(char letter, std::int64_t number) {
     if (letter == 'k' && number == 24) number = 0;
     if (letter == 'h' && number == 12) number = 0;
-    if (letter == 'u') number = data::floor_mod(number, 7);
+    if (letter == 'u') number = values::floor_mod(number, 7);
     constexpr std::string_view synonyms = "LkhuZX";
     if (const auto at = synonyms.find(letter); at != std::string_view::npos) letter = "MHKEzz"[at];
     fields_[static_cast<std::size_t>(letter)] = {number, ++count_};
@@ -197,12 +197,13 @@ class date_fields {
   /// Whether the time has the numbers that were read. It doesn't for 31 April, or a minute of 75.
   [[nodiscard]] bool match(std::int64_t time_ms) const {
     const std::int64_t offset_ms = get('z', 0) * 60'000;
-    const std::int64_t local_ms = data::floor_mod(time_ms, data::ms_per_day) + offset_ms;
-    const std::int64_t day = data::floor_div(time_ms, data::ms_per_day) + data::floor_div(local_ms, data::ms_per_day);
-    const data::civil_date date = java_civil(day);
+    const std::int64_t local_ms = values::floor_mod(time_ms, values::ms_per_day) + offset_ms;
+    const std::int64_t day =
+        values::floor_div(time_ms, values::ms_per_day) + values::floor_div(local_ms, values::ms_per_day);
+    const values::civil_date date = java_civil(day);
     return std::ranges::all_of(std::string_view("yMdDHKmsS"), [&](char letter) {
       return order(letter) == 0 ||
-             get(letter, 0) == field_of(letter, day, date, data::floor_mod(local_ms, data::ms_per_day));
+             get(letter, 0) == field_of(letter, day, date, values::floor_mod(local_ms, values::ms_per_day));
     });
   }
   void add_century(char letter) { fields_[static_cast<std::size_t>(letter)].first += 100; }
@@ -215,7 +216,7 @@ class date_fields {
         order('H') == 0 || (order('K') > 0 && order('a') > 0 && std::max(order('K'), order('a')) > order('H'));
     const std::int64_t hour = has_half_days ? get('K', 0) + 12 * get('a', 0) : get('H', 0);
     std::int64_t ms = 0;
-    if (__builtin_mul_overflow(*day, data::ms_per_day, &ms) ||
+    if (__builtin_mul_overflow(*day, values::ms_per_day, &ms) ||
         __builtin_add_overflow(ms, ((hour * 60 + get('m', 0) - get('z', 0)) * 60 + get('s', 0)) * 1000 + get('S', 0),
                                &ms)) {
       return std::nullopt;
@@ -231,7 +232,7 @@ class date_fields {
   }
   [[nodiscard]] std::int64_t day_in_week_of(std::int64_t year) const {
     const std::int64_t new_year = java_days(year, 1, 1);
-    return new_year - data::weekday_of(new_year) + 7 * (get('w', 1) - 1) + get('E', 0);
+    return new_year - values::weekday_of(new_year) + 7 * (get('w', 1) - 1) + get('E', 0);
   }
   [[nodiscard]] std::optional<std::int64_t> days() const {
     if (order('Y') > order('y')) return day_in_week_of(get('Y', 0));
@@ -282,9 +283,9 @@ result<date_format> date_format::compile(std::string_view pattern) {
 }
 
 std::string date_format::format(std::int64_t time_ms) const {
-  const std::int64_t days = data::floor_div(time_ms, data::ms_per_day);
-  const std::int64_t ms = data::floor_mod(time_ms, data::ms_per_day);
-  const data::civil_date date = java_civil(days);
+  const std::int64_t days = values::floor_div(time_ms, values::ms_per_day);
+  const std::int64_t ms = values::floor_mod(time_ms, values::ms_per_day);
+  const values::civil_date date = java_civil(days);
   std::string out;
   for (const piece& part : pieces_) {
     if (!is_numeric(part)) {
@@ -303,7 +304,7 @@ std::string date_format::format_exactly(precise_time time) const {
   for (piece& part : literal.pieces_) {
     if (part.letter != 'S') continue;
     part.letter = 0;
-    part.text = fmt::format("{:03}{:06}", data::floor_mod(time.ms, 1000), time.ns);
+    part.text = fmt::format("{:03}{:06}", values::floor_mod(time.ms, 1000), time.ns);
     part.text.resize(part.count, '0');
   }
   return literal.format(time.ms);
@@ -354,7 +355,7 @@ result<date_format::precise_time> date_format::read(std::string_view text, std::
     return bad_data(fmt::format("Could not parse timestamp: value ({}) does not match pattern ({})",
                                 text.substr(0, 100), pattern_));
   };
-  const data::civil_date today = java_civil(data::floor_div(now_ms, data::ms_per_day));
+  const values::civil_date today = java_civil(values::floor_div(now_ms, values::ms_per_day));
   const std::int64_t first_year = today.year - 80;
   char ambiguous_year = 0;
   std::int64_t fraction_ns = 0;
@@ -369,7 +370,7 @@ result<date_format::precise_time> date_format::read(std::string_view text, std::
     auto number = reader.field(part, i + 1 < pieces_.size() && is_numeric(pieces_[i + 1]));
     if (!number) return refuse();
     if ((part.letter == 'y' || part.letter == 'Y') && part.count <= 2 && reader.digit_count() == 2) {
-      number = first_year + data::floor_mod(*number - first_year, 100);
+      number = first_year + values::floor_mod(*number - first_year, 100);
       if (number == first_year) ambiguous_year = part.letter;
     }
     if (part.letter == 'S' && mode != strictness::java) {
@@ -384,8 +385,8 @@ result<date_format::precise_time> date_format::read(std::string_view text, std::
     fields.set(part.letter, *number);
   }
   auto time_ms = fields.time_ms();
-  const std::int64_t first_ms =
-      java_days(first_year, today.month, today.day) * data::ms_per_day + data::floor_mod(now_ms, data::ms_per_day);
+  const std::int64_t first_ms = java_days(first_year, today.month, today.day) * values::ms_per_day +
+                                values::floor_mod(now_ms, values::ms_per_day);
   if (time_ms && ambiguous_year != 0 && *time_ms < first_ms) {
     fields.add_century(ambiguous_year);
     time_ms = fields.time_ms();

@@ -20,7 +20,7 @@ std::optional<value> read_extended_binary(const value& extended) {
   const value& member = extended["$binary"];
   const bool is_old = member.kind() == value_kind::string;
   const value& encoded = is_old ? member : member["base64"];
-  const auto bytes = encoded.kind() == value_kind::string ? data::from_base64(encoded.text()) : std::nullopt;
+  const auto bytes = encoded.kind() == value_kind::string ? values::from_base64(encoded.text()) : std::nullopt;
   if (!bytes) return std::nullopt;
   if ((is_old ? extended["$type"] : member["subType"]).text() != "04" || bytes->size() != 16) {
     return value::bytes(as_bytes(*bytes));
@@ -51,16 +51,16 @@ value restore_document_types(const value& extended, const value& plain) {
     }
     return value::map(entries);
   }
-  if (extended.find("$date") != nullptr) return data::mark_time(data::logical_kind::instant, plain);
+  if (extended.find("$date") != nullptr) return values::mark_time(values::logical_kind::instant, plain);
   const value* const digits = extended.find("$numberDecimal");
-  if (digits != nullptr) return data::declare_number(parse_decimal(digits->text()).value_or(plain));
-  return extended.find("$numberLong") != nullptr ? data::declare_number(plain) : plain;
+  if (digits != nullptr) return values::declare_number(parse_decimal(digits->text()).value_or(plain));
+  return extended.find("$numberLong") != nullptr ? values::declare_number(plain) : plain;
 }
 
 value to_typed_document(const schema& inferred, const value& one) {
   if (one.is_null()) return one;
-  if (const data::logical_kind kind = data::logical_type_of(inferred).kind; kind != data::logical_kind::none) {
-    return data::declare_number(data::mark_time(kind, data::to_readable(inferred, one)));
+  if (const values::logical_kind kind = values::logical_type_of(inferred).kind; kind != values::logical_kind::none) {
+    return values::declare_number(values::mark_time(kind, values::to_readable(inferred, one)));
   }
   if (one.kind() == value_kind::array) {
     std::vector<value> items;
@@ -68,7 +68,7 @@ value to_typed_document(const schema& inferred, const value& one) {
     return value::array(items);
   }
   if (one.kind() != value_kind::structure) {
-    return one.kind() == value_kind::int32 ? value(one.integer()) : data::declare_number(one);
+    return one.kind() == value_kind::int32 ? value(one.integer()) : values::declare_number(one);
   }
   std::vector<value::entry> entries;
   for (std::size_t i = 0; i < inferred.field_count(); ++i) {

@@ -37,9 +37,9 @@ const date_format& iso_format(value_kind kind) {
 
 /// Java chooses the form by the value, not by its type. It also prints a time before 1970 without its date; we don't.
 std::string iso_text(const value& date) {
-  const std::int64_t ms = date.integer() * (date.kind() == value_kind::date ? data::ms_per_day : 1);
-  if (ms >= 0 && ms < data::ms_per_day) return iso_format(value_kind::time).format(ms);
-  return iso_format(ms % data::ms_per_day == 0 ? value_kind::date : value_kind::timestamp).format(ms);
+  const std::int64_t ms = date.integer() * (date.kind() == value_kind::date ? values::ms_per_day : 1);
+  if (ms >= 0 && ms < values::ms_per_day) return iso_format(value_kind::time).format(ms);
+  return iso_format(ms % values::ms_per_day == 0 ? value_kind::date : value_kind::timestamp).format(ms);
 }
 
 std::optional<typed_value> guess_time(std::string_view text) {
@@ -52,12 +52,12 @@ std::optional<typed_value> guess_time(std::string_view text) {
   if (!ms || iso_format(kind).format(*ms) != text) return std::nullopt;
   if (kind == value_kind::timestamp) return typed_value{schema::timestamp(), value::timestamp(*ms)};
   if (kind == value_kind::time) return typed_value{schema::time(), value::time(static_cast<std::int32_t>(*ms))};
-  return typed_value{schema::date(), value::date(static_cast<std::int32_t>(*ms / data::ms_per_day))};
+  return typed_value{schema::date(), value::date(static_cast<std::int32_t>(*ms / values::ms_per_day))};
 }
 
 /// The number in digits, without zeros after the last other digit of its fraction.
 std::string shortest_digits(const value& number) {
-  const auto exact = parse_decimal(data::java_text(number));
+  const auto exact = parse_decimal(values::java_text(number));
   std::string text = exact ? decimal_text(*exact) : std::string();
   while (text.contains('.') && (text.ends_with('0') || text.ends_with('.'))) text.pop_back();
   return text;
@@ -65,7 +65,7 @@ std::string shortest_digits(const value& number) {
 
 /// Nothing if the type would change the number.
 std::optional<value> convert_exactly(const value& number, schema_type to) {
-  const auto converted = data::parse_number(shortest_digits(number), to);
+  const auto converted = values::parse_number(shortest_digits(number), to);
   if (!converted || shortest_digits(*converted) != shortest_digits(number)) return std::nullopt;
   return *converted;
 }
@@ -82,11 +82,11 @@ typed_value smallest(std::int64_t number) {
 
 /// The narrowest type that keeps a decimal's digits.
 typed_value narrowest(const value& decimal) {
-  if (data::has_fraction(decimal)) {
+  if (values::has_fraction(decimal)) {
     for (const schema_type type : {schema_type::float32, schema_type::float64}) {
       if (auto number = convert_exactly(decimal, type)) return {schema::of(type), *std::move(number)};
     }
-  } else if (const auto whole = data::convert_number(decimal, schema_type::int64)) {
+  } else if (const auto whole = values::convert_number(decimal, schema_type::int64)) {
     return smallest(whole->integer());
   }
   return {schema::decimal(decimal.scale()), decimal};
@@ -142,7 +142,7 @@ std::optional<typed_value> narrowed(const value& of) {
 std::string plain_text(const value& of) {
   switch (of.kind()) {
     case value_kind::bytes:
-      return data::to_base64(of.bytes());
+      return values::to_base64(of.bytes());
     case value_kind::date:
     case value_kind::time:
     case value_kind::timestamp:
@@ -170,9 +170,9 @@ std::string plain_text(const value& of) {
     }
     case value_kind::float64:
       // Not the number's JSON text: headers and `Cast` give Kafka's results.
-      return data::java_double(of.number());
+      return values::java_double(of.number());
     default:
-      return data::java_text(of);
+      return values::java_text(of);
   }
 }
 
@@ -182,7 +182,7 @@ typed_value guess(std::string_view text) {
   if (auto time = guess_time(text)) return *std::move(time);
   // Only JSON's numbers count: "007" and " 5" would lose characters.
   if (text.find_first_of("[{-0123456789") == 0 && text.find_last_of("]}0123456789") == text.size() - 1) {
-    if (const auto json = data::parse_json(text, data::json_fractions::decimal)) {
+    if (const auto json = values::parse_json(text, values::json_fractions::decimal)) {
       if (auto found = narrowed(*json)) return *std::move(found);
     }
   }

@@ -4,9 +4,9 @@
 #include <string>
 #include <string_view>
 
-#include "core/base/log.hpp"
 #include "connect/stores/statuses.hpp"
 #include "connect/validation.hpp"
+#include "core/base/log.hpp"
 #include "core/http/message.hpp"
 
 /// Between REST's JSON and what the worker has.

@@ -195,7 +195,7 @@ rest_api::answer rest_api::store(std::string name, properties config, std::optio
   MOLDAU_CO_TRY(co_await put(name, std::move(config), target));
   MOLDAU_CO_TRY_ASSIGN(const configured_connector* const stored, find(name));
   http::response out = json_response(status, info_json(name, *stored));
-  if (status == 201) out.headers.emplace_back("Location", "/connectors/" + data::percent_encode(name));
+  if (status == 201) out.headers.emplace_back("Location", "/connectors/" + values::percent_encode(name));
   co_return out;
 }
 

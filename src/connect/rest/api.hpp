@@ -6,10 +6,10 @@
 #include <set>
 #include <string>
 
-#include "core/base/metrics.hpp"
 #include "connect/herder.hpp"
 #include "connect/rest/access.hpp"
 #include "connect/validation.hpp"
+#include "core/base/metrics.hpp"
 #include "core/http/server.hpp"
 #include "moldau/client/admin.hpp"
 

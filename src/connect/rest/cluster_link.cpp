@@ -11,9 +11,9 @@
 
 #include "connect/rest/answers.hpp"
 #include "connect/rest/json_body.hpp"
+#include "core/security/sasl/scram_keys.hpp"
 #include "core/values/base64.hpp"
 #include "core/values/percent_encoding.hpp"
-#include "core/security/sasl/scram_keys.hpp"
 
 namespace moldau::connect {
 namespace {
@@ -33,12 +33,12 @@ std::string target_of(const http::request& asked, std::string_view hops) {
   while (rest.starts_with('/')) {
     rest.remove_prefix(1);
     const auto end = rest.find('/');
-    out += "/" + data::percent_encode(rest.substr(0, end));
+    out += "/" + values::percent_encode(rest.substr(0, end));
     rest = end == std::string_view::npos ? std::string_view() : rest.substr(end);
   }
   out += fmt::format("?forward={}", hops);
   for (const auto& [name, text] : asked.query) {
-    if (name != "forward") out += fmt::format("&{}={}", data::percent_encode(name), data::percent_encode(text));
+    if (name != "forward") out += fmt::format("&{}={}", values::percent_encode(name), values::percent_encode(text));
   }
   return out;
 }
@@ -46,12 +46,12 @@ std::string target_of(const http::request& asked, std::string_view hops) {
 }  // namespace
 
 std::string sign(std::string_view key, std::string_view message) {
-  const std::string secret = data::from_base64(key).value_or("");
+  const std::string secret = values::from_base64(key).value_or("");
   std::array<unsigned char, EVP_MAX_MD_SIZE> digest{};
   unsigned size = 0;
   HMAC(EVP_sha256(), secret.data(), static_cast<int>(secret.size()),
        reinterpret_cast<const unsigned char*>(message.data()), message.size(), digest.data(), &size);
-  return data::to_base64(std::as_bytes(std::span(digest)).first(size));
+  return values::to_base64(std::as_bytes(std::span(digest)).first(size));
 }
 
 void cluster_link::add_routes(http::server& to, const rest_access& access) {
@@ -141,7 +141,7 @@ rt::task<std::optional<http::response>> cluster_link::ask_worker(std::string url
 rt::task<result<void>> cluster_link::publish_tasks(std::string name, std::vector<properties> tasks) {
   if (in_.group.is_leader()) co_return co_await in_.configs.put_tasks(std::move(name), std::move(tasks));
   http::outgoing_request out{.verb = http::method::post,
-                             .target = fmt::format("/connectors/{}/tasks", data::percent_encode(name))};
+                             .target = fmt::format("/connectors/{}/tasks", values::percent_encode(name))};
   out.body = json(tasks).dump(-1, ' ', false, json::error_handler_t::replace);
   co_return co_await tell_leader(std::move(out), "the task configurations");
 }
@@ -160,7 +160,7 @@ rt::task<result<void>> cluster_link::admit_tasks(std::string name, std::uint64_t
     MOLDAU_CO_TRY(co_await in_.fencer.fence(name));
   } else {
     http::outgoing_request out{.verb = http::method::put,
-                               .target = fmt::format("/connectors/{}/fence", data::percent_encode(name))};
+                               .target = fmt::format("/connectors/{}/fence", values::percent_encode(name))};
     MOLDAU_CO_TRY(co_await tell_leader(std::move(out), "to fence the earlier tasks"));
     MOLDAU_CO_TRY(co_await in_.configs.catch_up(sync_timeout));
   }
@@ -190,7 +190,7 @@ rt::task<void> cluster_link::renew_key() {
   std::array<unsigned char, 32> secret{};
   if (RAND_bytes(secret.data(), static_cast<int>(secret.size())) != 1) co_return;
   session_key made{.algorithm = "HmacSHA256", .created_ms = now_ms};
-  data::append_base64(made.key, std::as_bytes(std::span(secret)));
+  values::append_base64(made.key, std::as_bytes(std::span(secret)));
   if (const auto done = co_await in_.configs.put_session_key(std::move(made)); !done) {
     in_.home.log().named("connect").warn("couldn't write a new session key: {}", done.error().message);
   }

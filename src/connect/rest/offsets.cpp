@@ -138,7 +138,7 @@ rest_api::answer rest_api::show_offsets(const http::request& asked) {
     MOLDAU_CO_TRY_ASSIGN(const source_offsets stored, co_await in_.offsets.open(name, values));
     for (const auto& [partition, offset] : stored.all()) {
       out.push_back(
-          {{"partition", json::parse(data::to_json(partition))}, {"offset", json::parse(data::to_json(offset))}});
+          {{"partition", json::parse(values::to_json(partition))}, {"offset", json::parse(values::to_json(offset))}});
     }
   }
   co_return json_response(200, {{"offsets", std::move(out)}});
@@ -196,8 +196,8 @@ rt::task<result<void>> rest_api::change_offsets(std::string name, std::optional<
     for (const json& one : *wanted) {
       const json partition = one.is_object() ? one.value("partition", json()) : json();
       if (!partition.is_object()) co_return fail(errc::invalid_argument, std::string(nothing_given));
-      MOLDAU_CO_TRY_ASSIGN(value which, data::parse_json(partition.dump()));
-      MOLDAU_CO_TRY_ASSIGN(value offset, data::parse_json(one.value("offset", json()).dump()));
+      MOLDAU_CO_TRY_ASSIGN(value which, values::parse_json(partition.dump()));
+      MOLDAU_CO_TRY_ASSIGN(value offset, values::parse_json(one.value("offset", json()).dump()));
       offsets.emplace_back(std::move(which), std::move(offset));
     }
   } else {

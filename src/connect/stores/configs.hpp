@@ -7,9 +7,9 @@
 #include <string_view>
 #include <vector>
 
+#include "core/rt/task.hpp"
 #include "moldau/connect/config.hpp"
 #include "moldau/core/result.hpp"
-#include "core/rt/task.hpp"
 
 namespace moldau::connect {
 

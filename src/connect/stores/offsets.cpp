@@ -11,7 +11,7 @@ namespace {
 /// JSON with the fields of objects in the order of their names.
 void append_sorted(std::string& to, const value& what) {
   if (what.kind() != value_kind::map) {
-    to += data::to_json(what);
+    to += values::to_json(what);
     return;
   }
   std::vector<std::size_t> order(what.map_size());
@@ -19,7 +19,7 @@ void append_sorted(std::string& to, const value& what) {
   std::ranges::sort(order, {}, [&](std::size_t i) { return what.map_key(i).text(); });
   to.push_back('{');
   for (const std::size_t i : order) {
-    data::append_json_string(to, what.map_key(i).text());
+    values::append_json_string(to, what.map_key(i).text());
     to.push_back(':');
     append_sorted(to, what.map_value(i));
     to.push_back(',');
@@ -75,14 +75,14 @@ class java_reader {
 
 std::string offset_table::canonical(std::string_view connector, const value& partition) {
   std::string out;
-  data::append_json_string(out, connector);
+  values::append_json_string(out, connector);
   append_sorted(out, partition);
   return out;
 }
 
 void offset_table::load(std::string key, std::optional<std::string> bytes) {
   std::string name = key;
-  if (const auto parsed = data::parse_json(key); parsed && parsed->items().size() == 2) {
+  if (const auto parsed = values::parse_json(key); parsed && parsed->items().size() == 2) {
     name = canonical(parsed->items()[0].text(), parsed->items()[1]);
   }
   const std::lock_guard held(mutex_);
@@ -98,18 +98,18 @@ value offset_table::find(std::string_view connector, const value& partition) con
   const std::lock_guard held(mutex_);
   const auto found = entries_.find(name);
   if (found == entries_.end()) return {};
-  return data::parse_json(*found->second.bytes).value_or(value());
+  return values::parse_json(*found->second.bytes).value_or(value());
 }
 
 std::vector<source_offset> offset_table::all_of(std::string_view connector) const {
   std::string beginning;
-  data::append_json_string(beginning, connector);
+  values::append_json_string(beginning, connector);
   const std::lock_guard held(mutex_);
   std::vector<source_offset> out;
   for (auto at = entries_.lower_bound(beginning); at != entries_.end() && at->first.starts_with(beginning); ++at) {
-    const auto key = data::parse_json(at->second.key);
+    const auto key = values::parse_json(at->second.key);
     if (!key || key->items().size() != 2) continue;
-    out.emplace_back(key->items()[1], data::parse_json(*at->second.bytes).value_or(value()));
+    out.emplace_back(key->items()[1], values::parse_json(*at->second.bytes).value_or(value()));
   }
   return out;
 }
@@ -124,10 +124,10 @@ std::vector<offset_table::entry> offset_table::to_write(std::string_view connect
       one.key = found->second.key;
     } else {
       one.key = '[';
-      data::append_json_string(one.key, connector);
-      one.key += ',' + data::to_json(partition) + ']';
+      values::append_json_string(one.key, connector);
+      one.key += ',' + values::to_json(partition) + ']';
     }
-    if (!offset.is_null()) one.bytes = data::to_json(offset);
+    if (!offset.is_null()) one.bytes = values::to_json(offset);
     out.push_back(std::move(one));
   }
   return out;

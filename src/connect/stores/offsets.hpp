@@ -9,9 +9,9 @@
 #include <utility>
 #include <vector>
 
+#include "core/rt/task.hpp"
 #include "moldau/connect/value.hpp"
 #include "moldau/core/result.hpp"
-#include "core/rt/task.hpp"
 
 namespace moldau::connect {
 

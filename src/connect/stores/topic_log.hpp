@@ -8,12 +8,12 @@
 #include <vector>
 
 #include "connect/worker_config.hpp"
-#include "moldau/client/admin.hpp"
-#include "moldau/client/consumer.hpp"
-#include "moldau/client/producer.hpp"
 #include "core/rt/event.hpp"
 #include "core/rt/spawn.hpp"
 #include "core/rt/world.hpp"
+#include "moldau/client/admin.hpp"
+#include "moldau/client/consumer.hpp"
+#include "moldau/client/producer.hpp"
 
 namespace moldau::connect {
 

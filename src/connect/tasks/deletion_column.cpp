@@ -21,7 +21,7 @@ std::optional<value> to_typed_deletion(const schema& type, const value& deletion
     const schema& field = type.field_type(*index);
     // ExtractNewRecordState's own marker is a text.
     const bool is_text_marker = type.field_name(*index) == deletion_marker && field.type() == schema_type::string;
-    const auto json = data::parse_json(data::to_json(deletion.map_value(i)));
+    const auto json = values::parse_json(values::to_json(deletion.map_value(i)));
     auto typed = is_text_marker ? value("true") : json ? records::apply_json_type(field, *json) : std::nullopt;
     if (!typed) return std::nullopt;
     fields[*index] = *std::move(typed);

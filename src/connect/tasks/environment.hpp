@@ -10,10 +10,10 @@
 #include <utility>
 #include <vector>
 
-#include "core/base/log.hpp"
 #include "connect/plugins.hpp"
 #include "connect/tasks/control.hpp"
 #include "connect/worker_config.hpp"
+#include "core/base/log.hpp"
 #include "moldau/core/executor.hpp"
 
 namespace moldau::connect {

@@ -68,8 +68,8 @@ std::string record_origin(const handled_record& of) {
                        of.topic);
   }
   if (of.made == nullptr || value::borrowed(of.made->source_offset).is_null()) return "a record of the source";
-  return fmt::format("the record from {} at {}", data::to_json(value::borrowed(of.made->source_partition)),
-                     data::to_json(value::borrowed(of.made->source_offset)));
+  return fmt::format("the record from {} at {}", values::to_json(value::borrowed(of.made->source_partition)),
+                     values::to_json(value::borrowed(of.made->source_offset)));
 }
 
 std::string explain_bad_record(stage where, std::string_view class_name, const handled_record& of, const error& why) {
@@ -102,7 +102,7 @@ result<void> error_handler::start() {
   if (with.has("errors.retry.delay.max.ms")) retry_delay_max_ms_ = with.integer("errors.retry.delay.max.ms");
   tolerates_all_ = detail::trim(with.text("errors.tolerance")) == "all";
   logs_ = with.flag("errors.log.enable");
-  skips_only_bad_records_ = with.flag(data::opt_in::skip_only_bad_records);
+  skips_only_bad_records_ = with.flag(values::opt_in::skip_only_bad_records);
   logs_skips_ = skips_only_bad_records_ && !with.has("errors.log.enable");
   logs_records_ = with.flag("errors.log.include.messages");
   if (env_.connector->kind != abi::plugin_kind::sink) return {};
@@ -134,10 +134,10 @@ bool error_handler::wait_to_retry(stage where, const error& why, int attempt, st
   if (where != stage::transformation && why.code == errc::network_exception) {
     env_.counts->retries.fetch_add(1, std::memory_order_relaxed);
     status_.stalled(stall::conversion, why.message);
-    return env_.wishes->wait_ms(data::backoff_ms(100, attempt, 5'000));
+    return env_.wishes->wait_ms(values::backoff_ms(100, attempt, 5'000));
   }
   if (retry_timeout_ms_ == 0 || (retry_timeout_ms_ > 0 && waited_ms >= retry_timeout_ms_)) return false;
-  std::int64_t delay_ms = data::backoff_ms(300, attempt - 1, std::numeric_limits<std::int64_t>::max());
+  std::int64_t delay_ms = values::backoff_ms(300, attempt - 1, std::numeric_limits<std::int64_t>::max());
   if (delay_ms > retry_delay_max_ms_) {
     delay_ms = static_cast<std::int64_t>(env_.random() %
                                          static_cast<std::uint64_t>(std::max<std::int64_t>(retry_delay_max_ms_, 1)));
@@ -191,9 +191,9 @@ void error_handler::log_mistake(stage where, std::string_view class_name, const 
     line += fmt::format(", where consumed record is {{topic='{}', partition={}, offset={}, timestamp={}}}", of.topic,
                         of.partition, of.original->offset.value(), of.original->timestamp_ms);
   } else if (logs_records_ && of.made != nullptr) {
-    line +=
-        fmt::format(", where source record is = {{topic='{}', key={}, value={}}}", detail::view(of.made->topic),
-                    data::java_text(value::borrowed(of.made->key)), data::java_text(value::borrowed(of.made->content)));
+    line += fmt::format(", where source record is = {{topic='{}', key={}, value={}}}", detail::view(of.made->topic),
+                        values::java_text(value::borrowed(of.made->key)),
+                        values::java_text(value::borrowed(of.made->content)));
   }
   env_.say(severity::error, line + ": " + why.message);
 }

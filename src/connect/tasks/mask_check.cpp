@@ -46,14 +46,14 @@ std::string find_similar_field(const schema& type, const value& one, std::string
 /// A change event has its row twice, so a path into one of them would leave the other unprotected.
 bool has_field(const value& part, std::string_view name, bool follows_paths) {
   if (part.find(name) != nullptr) return true;
-  return follows_paths && name.contains('.') && !data::is_change_event(part) &&
+  return follows_paths && name.contains('.') && !values::is_change_event(part) &&
          match_path(part.type(), part, name) == path_match::exact;
 }
 
 /// The remedy, if the record itself shows that the field would pass unprotected. Otherwise empty.
 std::string describe_leak(const value& part, std::string_view name) {
-  if (data::is_change_event(part)) {
-    return data::is_document_event(part)
+  if (values::is_change_event(part)) {
+    return values::is_document_event(part)
                ? "MongoDB's change events have their document as text, so put ExtractNewDocumentState before this "
                  "transform, or move this transform to the sink"
            : name.contains('.') ? "The records are change events, so put ExtractNewRecordState before this transform"
@@ -79,7 +79,7 @@ mask_check::mask_check(std::string alias, std::string_view class_name, const fie
     : alias_(std::move(alias)),
       short_class_(class_name.substr(class_name.rfind('.') + 1)),
       is_key_(transform.protects_key()),
-      is_strict_(connector.flag(data::opt_in::strict_masks)),
+      is_strict_(connector.flag(values::opt_in::strict_masks)),
       has_one_topic_(names_one_topic(connector)) {
   for (const std::string& name : transform.protected_fields()) fields_[name];
 }
@@ -114,7 +114,7 @@ result<void> mask_check::check(const record& in, task_status& status) {
   // Heartbeats and the like hold no rows.
   if (type && type.name().starts_with("io.debezium.connector.")) return {};
   // A schema that was inferred from one document says nothing about the others.
-  const bool has_schema = type && !data::is_inferred_schema(type);
+  const bool has_schema = type && !values::is_inferred_schema(type);
   // The row of a deletion has only the key's fields.
   const bool is_deletion = !type && part[deletion_marker] == value(true);
   for (auto& [name, state] : fields_) {

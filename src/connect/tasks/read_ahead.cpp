@@ -2,8 +2,8 @@
 
 #include <utility>
 
-#include "core/base/assert.hpp"
 #include "connect/converters/record_converter.hpp"
+#include "core/base/assert.hpp"
 
 namespace moldau::connect {
 

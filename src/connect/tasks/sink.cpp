@@ -5,11 +5,11 @@
 #include <algorithm>
 #include <utility>
 
-#include "core/base/assert.hpp"
 #include "connect/former_member.hpp"
 #include "connect/plain_trace.hpp"
 #include "connect/tasks/record_lookup.hpp"
 #include "connect/tasks/topic_rules.hpp"
+#include "core/base/assert.hpp"
 #include "core/values/opt_in_settings.hpp"
 
 namespace moldau::connect {
@@ -123,8 +123,8 @@ result<void> sink_runner::open() {
   group_id_ = options.group_id.value_or("");
   const settings with({}, env_.config);
   pattern_ = detail::trim(with.text("topics.regex"));
-  const std::int64_t refresh_ms = with.has(data::opt_in::topics_refresh_ms)
-                                      ? with.integer(data::opt_in::topics_refresh_ms)
+  const std::int64_t refresh_ms = with.has(values::opt_in::topics_refresh_ms)
+                                      ? with.integer(values::opt_in::topics_refresh_ms)
                                       : options.client.metadata_max_age_ms;
   refresh_interval_ = std::chrono::milliseconds(std::clamp(refresh_ms, retry_default_ms, retry_longest_ms));
   // A matching topic that is deleted must stay deleted.

@@ -56,7 +56,7 @@ bool handles_placeholder(const config_definition& keys, const sink_declaration& 
 }
 
 /// The name of the row's first field that holds the placeholder.
-std::optional<std::string_view> find_placeholder_field(const value& row, const data::value_placeholder& placeholder) {
+std::optional<std::string_view> find_placeholder_field(const value& row, const values::value_placeholder& placeholder) {
   // Every field of every row comes here, and most are numbers or texts that are too short for any of its forms.
   const auto matches = [&, size_min = placeholder.text().size()](const value& one) {
     const bool has_parts = one.kind() >= value_kind::array && one.kind() <= value_kind::structure;
@@ -113,9 +113,10 @@ result<void> sink_pipeline::start(std::function<void(const std::string&)> advise
   const settings with({}, env_.config);
   rows_.emplace(sink_, with, wants_rows());
   if (!handles_placeholder(env_.connector->definition(), sink_, with)) placeholder_ = read_placeholder(with);
-  deletes_filtered_rows_ = with.flag(data::opt_in::rows) && deletes_by_key(sink_, with);
+  deletes_filtered_rows_ = with.flag(values::opt_in::rows) && deletes_by_key(sink_, with);
   const bool passes_records_on = sink_.rows == row_need::none && chain_->empty();
-  refuses_placeholder_ = !passes_records_on && (with.flag(data::opt_in::rows) || with.flag(data::opt_in::typed_values));
+  refuses_placeholder_ =
+      !passes_records_on && (with.flag(values::opt_in::rows) || with.flag(values::opt_in::typed_values));
   return {};
 }
 
@@ -125,7 +126,7 @@ std::optional<bool> sink_pipeline::wants_rows() const {
   if (detecting != nullptr && detecting->wants_rows().has_value()) return detecting->wants_rows();
   const bool passes_through = sink_.rows == row_need::none || dynamic_cast<const string_converter*>(by) != nullptr ||
                               dynamic_cast<const bytes_converter*>(by) != nullptr;
-  if (!passes_through && settings({}, env_.config).flag(data::opt_in::rows)) return true;
+  if (!passes_through && settings({}, env_.config).flag(values::opt_in::rows)) return true;
   // A named converter behaves as it does in Kafka Connect.
   return detecting != nullptr ? std::nullopt : std::optional(false);
 }
@@ -149,7 +150,7 @@ result<void> sink_pipeline::add(topic_state& topic, std::int32_t partition, cons
                                 std::optional<typed_value>& decoded, pending_records& to) {
   const handled_record which{topic.name, partition, &raw};
   if (sink_.deletions == deletion_form::skipped &&
-      std::ranges::count(raw.headers, data::resent_header, &header_view::key) > 0) {
+      std::ranges::count(raw.headers, values::resent_header, &header_view::key) > 0) {
     report_resent_row(topic);
     return {};
   }

@@ -94,7 +94,7 @@ class sink_pipeline {
   partition_counter count_partitions_;
   sink_declaration sink_;
   /// Matches nothing if the sink handles the placeholder itself.
-  data::value_placeholder placeholder_;
+  values::value_placeholder placeholder_;
   bool refuses_placeholder_ = false;
   bool has_warned_of_cut_times_ = false;
   bool deletes_filtered_rows_ = false;

@@ -9,6 +9,7 @@
 
 #include "connect/converters/record_converter.hpp"
 #include "connect/data/document_types.hpp"
+#include "core/schema/formats/id_headers.hpp"
 #include "core/values/copy_marks.hpp"
 #include "core/values/documents.hpp"
 #include "core/values/envelope.hpp"
@@ -19,7 +20,6 @@
 #include "core/values/opt_in_settings.hpp"
 #include "core/values/wrapped_rows.hpp"
 #include "sql/records/view_header.hpp"
-#include "core/schema/formats/id_headers.hpp"
 
 namespace moldau::connect {
 namespace {
@@ -29,7 +29,7 @@ namespace {
 bool has_registry_format(const record_view& raw, bool is_key) {
   const std::string_view text = as_text((is_key ? raw.key : raw.value).value_or(bytes_view()));
   const auto is_envelope = [&] {
-    return text.contains(R"("payload")") && data::is_envelope(data::parse_json(text).value_or(value()));
+    return text.contains(R"("payload")") && values::is_envelope(values::parse_json(text).value_or(value()));
   };
   return text.starts_with('\0') || records::find_view_header(raw.headers) ||
          (moldau::schema::find_id_header(raw.headers, is_key) != nullptr && !is_envelope());
@@ -44,7 +44,7 @@ bool has_decimal_field(const schema& type) {
 }
 
 std::vector<value::entry> readable_entries(const typed_value& row) {
-  const value readable = data::to_readable(row.schema, row.value);
+  const value readable = values::to_readable(row.schema, row.value);
   std::vector<value::entry> out(readable.map_size());
   for (std::size_t i = 0; i < out.size(); ++i) out[i] = {readable.map_key(i), readable.map_value(i)};
   return out;
@@ -68,8 +68,8 @@ void rename_document_id(typed_value& row) {
 
 /// `{"_id": …}`. MongoDB's source may use the event's own id as the key, and Debezium has the id as JSON in `id`.
 typed_value read_document_key(const value& event, const typed_value& key) {
-  if (const value& own = event["documentKey"]; !own.is_null()) return data::open_document({own.type(), own});
-  const auto id = data::parse_json(key.value["id"].text());
+  if (const value& own = event["documentKey"]; !own.is_null()) return values::open_document({own.type(), own});
+  const auto id = values::parse_json(key.value["id"].text());
   return id ? typed_value{.value = value::map({{"_id", *id}})} : key;
 }
 
@@ -88,7 +88,7 @@ void mark_converted_times(typed_value& row) {
     const schema type = one.kind() == value_kind::date   ? schema::date()
                         : one.kind() == value_kind::time ? schema::time()
                                                          : schema::timestamp();
-    one = data::mark_time(data::logical_type_of(type).kind, data::to_readable(type, one));
+    one = values::mark_time(values::logical_type_of(type).kind, values::to_readable(type, one));
   }
   row.value = value::map(entries);
 }
@@ -96,7 +96,7 @@ void mark_converted_times(typed_value& row) {
 /// Transforms need a document's fields, and MongoDB's sink its Extended JSON.
 void parse_extended_json(typed_value& content, topic_history& history) {
   if (content.value.kind() != value_kind::string) return;
-  content = data::open_document(content);
+  content = values::open_document(content);
   history.has_parsed_documents |= content.value.kind() == value_kind::map;
 }
 
@@ -105,16 +105,16 @@ void print_extended_json(typed_value& document) {
   mark_converted_times(document);
   std::vector<value::entry> entries = readable_entries(document);
   for (auto& [name, one] : entries) {
-    if (const auto ms = data::count_marked_time(one, 3)) one = value::map({{"$date", *ms}});
+    if (const auto ms = values::count_marked_time(one, 3)) one = value::map({{"$date", *ms}});
   }
-  document = {schema::string(), data::to_json(value::map(entries))};
+  document = {schema::string(), values::to_json(value::map(entries))};
 }
 
 /// A source may route several tables into one topic, and a TRUNCATE of one must not remove the rows of all.
 void note_source_table(const typed_value& event, topic_history& history) {
   if (event.value.is_null() || (event.schema && event.schema.is(history.event_type))) return;
   history.event_type = event.schema;
-  if (!data::is_change_event(event.value)) return;
+  if (!values::is_change_event(event.value)) return;
   const value& source = event.value["source"];
   std::string table = fmt::format("{}.{}.{}", source["db"].text(), source["schema"].text(), source["table"].text());
   if (history.source_table.empty()) {
@@ -126,9 +126,9 @@ void note_source_table(const typed_value& event, topic_history& history) {
 
 /// The old row of a deletion may have fillers outside its key, so the transforms get it only if there is no key.
 result<void> lend_row(const typed_value& event, sink_row& row) {
-  MOLDAU_TRY_ASSIGN(data::row_change change, data::read_event_row(event));
-  const bool is_tombstone = change.operation == data::row_operation::remove && !row.key.value.is_null();
-  row.is_update = change.operation == data::row_operation::update;
+  MOLDAU_TRY_ASSIGN(values::row_change change, values::read_event_row(event));
+  const bool is_tombstone = change.operation == values::row_operation::remove && !row.key.value.is_null();
+  row.is_update = change.operation == values::row_operation::update;
   row.event = event.value;
   row.content = is_tombstone ? typed_value() : std::move(change.row);
   return {};
@@ -140,23 +140,23 @@ sink_rows::sink_rows(const sink_declaration& sink, const settings& config, std::
     : sink_(sink),
       is_active_(wanted.value_or(sink.rows == row_need::preferred)),
       is_wanted_(wanted.value_or(false)),
-      keeps_types_(is_wanted_ && config.flag(data::opt_in::typed_values)),
+      keeps_types_(is_wanted_ && config.flag(values::opt_in::typed_values)),
       has_transforms_(!config.list("transforms").empty()),
       finds_truncations_(sink.applies_truncations ||
                          ((is_wanted_ || sink.events != applied_events::none) &&
-                          (config.flag(data::opt_in::rows) || config.flag(data::opt_in::typed_values)))),
-      lends_rows_(sink.events != applied_events::none && has_transforms_ && config.flag(data::opt_in::rows)),
+                          (config.flag(values::opt_in::rows) || config.flag(values::opt_in::typed_values)))),
+      lends_rows_(sink.events != applied_events::none && has_transforms_ && config.flag(values::opt_in::rows)),
       keys_(sink.style == value_style::text_times ? sink.style : value_style::unchanged),
       values_(keeps_types_ ? value_styler(sink) : value_styler(sink.style)) {
   // Debezium's transforms need whole events.
   const auto reads_events = [&](const std::string& name) {
     const std::string_view type = config.text("transforms." + name + ".type");
-    const bool extracts_row = type.ends_with("ExtractField$Value") && config.flag(data::opt_in::rows) &&
+    const bool extracts_row = type.ends_with("ExtractField$Value") && config.flag(values::opt_in::rows) &&
                               config.text("transforms." + name + ".field") == "after";
     return extracts_row || type.contains("ExtractNew") || type.contains("EventRouter");
   };
   may_open_ =
-      is_wanted_ ? std::ranges::none_of(config.list("transforms"), reads_events) : data::allows_implicit_rows(config);
+      is_wanted_ ? std::ranges::none_of(config.list("transforms"), reads_events) : values::allows_implicit_rows(config);
   may_open_ &= is_active_;
 }
 
@@ -202,7 +202,7 @@ void sink_rows::apply_type_header(const record_view& raw, sink_row& row) {
 result<bool> sink_rows::prepare(std::string_view topic, const record_view& raw, sink_row& row, topic_history& history) {
   if (keeps_types_ && !raw.headers.empty()) apply_type_header(raw, row);
   if (sink_.applies_truncations) note_source_table(row.content, history);
-  row.is_truncation = finds_truncations_ && data::is_truncation(row.key.value, row.content.value);
+  row.is_truncation = finds_truncations_ && values::is_truncation(row.key.value, row.content.value);
   if (row.is_truncation) return true;
   if (may_open_) {
     MOLDAU_TRY_ASSIGN(const bool is_kept, open(raw, row, history));
@@ -228,14 +228,14 @@ bool sink_rows::is_refused(const sink_row& row) const {
 }
 
 bool sink_rows::is_event(const value& content) const {
-  if (data::is_document_event(content)) return sink_.events != applied_events::all;
-  return sink_.events == applied_events::none && data::is_change_event(content);
+  if (values::is_document_event(content)) return sink_.events != applied_events::all;
+  return sink_.events == applied_events::none && values::is_change_event(content);
 }
 
 result<bool> sink_rows::open(const record_view& raw, sink_row& row, topic_history& history) const {
   // MongoDB's source has this key also where it sends documents without their events.
   if (keeps_types_ && sink_.events != applied_events::all && row.key.value.text().starts_with(R"({"_id")")) {
-    MOLDAU_TRY_ASSIGN(row.key, to_target_document(data::open_document(row.key)));
+    MOLDAU_TRY_ASSIGN(row.key, to_target_document(values::open_document(row.key)));
   }
   // A tombstone without a key deletes nothing, and a transform may have dropped the deletion that explains it.
   if (lends_rows_ && row.key.value.is_null() && row.content.value.is_null()) return false;
@@ -245,10 +245,10 @@ result<bool> sink_rows::open(const record_view& raw, sink_row& row, topic_histor
     history.deleted_key = is_rewritten ? std::optional(row.key.value) : std::nullopt;
   }
   if (!is_wanted_ && !has_registry_format(raw, false) && !is_refused(row)) return true;
-  const typed_value inner = data::open_document(row.content);
+  const typed_value inner = values::open_document(row.content);
   if (is_event(inner.value)) {
     MOLDAU_TRY(open_event(inner, row, history));
-  } else if (lends_rows_ && !data::is_document_event(inner.value) && data::is_change_event(inner.value)) {
+  } else if (lends_rows_ && !values::is_document_event(inner.value) && values::is_change_event(inner.value)) {
     MOLDAU_TRY(lend_row(inner, row));
   } else if (inner.value.kind() != row.content.value.kind() || (!inner.schema && inner.value.find("_id") != nullptr)) {
     if (sink_.events == applied_events::all) return true;
@@ -261,8 +261,8 @@ result<typed_value> sink_rows::to_target_document(const typed_value& parsed) con
   const bool is_document = parsed.value.kind() == value_kind::map;
   // As Extended JSON, a document keeps its types.
   if (is_document && sink_.style == value_style::bson)
-    return typed_value{schema::string(), data::to_json(parsed.value)};
-  MOLDAU_TRY_ASSIGN(typed_value plain, data::to_plain_document(parsed));
+    return typed_value{schema::string(), values::to_json(parsed.value)};
+  MOLDAU_TRY_ASSIGN(typed_value plain, values::to_plain_document(parsed));
   if (is_document && keeps_types_ && parsed.value.find("_id") != nullptr) {
     plain.value = restore_document_types(parsed.value, plain.value);
   }
@@ -285,16 +285,16 @@ result<bool> sink_rows::open_tombstone(sink_row& row, topic_history& history) co
 }
 
 result<void> sink_rows::open_event(const typed_value& event, sink_row& row, topic_history& history) const {
-  MOLDAU_TRY_ASSIGN(data::row_change change, data::read_event_row(event));
-  if (change.operation == data::row_operation::truncate) {
+  MOLDAU_TRY_ASSIGN(values::row_change change, values::read_event_row(event));
+  if (change.operation == values::row_operation::truncate) {
     return bad_data(
         "the record says that its table was truncated, and a sink can't delete all rows at once. Empty the target "
         "yourself, and skip the record with value.converter.rows=true and errors.tolerance=all");
   }
-  const bool deletes = change.operation == data::row_operation::remove;
-  row.is_update = change.operation == data::row_operation::update;
+  const bool deletes = change.operation == values::row_operation::remove;
+  row.is_update = change.operation == values::row_operation::update;
   history.has_opened_events = true;
-  history.has_documents = data::is_document_event(event.value);
+  history.has_documents = values::is_document_event(event.value);
   history.deleted_key = deletes ? std::optional(row.key.value) : std::nullopt;
   row.content = std::move(change.row);
   if (history.has_documents) {
@@ -314,7 +314,7 @@ result<void> sink_rows::make_deletion(sink_row& row) const {
   } else if (sink_.deletions == deletion_form::skipped && !is_wanted_) {
     return bad_data(fmt::format(
         "the record deletes a row, but this sink only adds rows. To skip deletions, add {} to the connector",
-        data::rows_settings));
+        values::rows_settings));
   } else {
     row.content = {};
   }
@@ -325,7 +325,7 @@ void sink_rows::adapt(std::string_view topic, const record_view& raw, sink_row& 
   const bool is_styled = is_wanted_ || has_registry_format(raw, false);
   if (!is_wanted_ && !row.content.value.is_null()) check_first_record(topic, row.content, is_styled, history);
   // One document's types would decide columns that can't change later.
-  if (keeps_types_ && sink_.needs_decimal_scale && data::is_inferred_schema(row.content.value.type())) {
+  if (keeps_types_ && sink_.needs_decimal_scale && values::is_inferred_schema(row.content.value.type())) {
     row.content = {.value = to_typed_document(row.content.value.type(), row.content.value)};
   }
   if (keeps_types_ && has_transforms_ && sink_.style != value_style::unchanged && sink_.style != value_style::bson) {
@@ -361,7 +361,7 @@ void sink_rows::adapt(const record_view& raw, record& one, topic_history& histor
 void sink_rows::check_first_record(std::string_view topic, const typed_value& content, bool is_styled,
                                    topic_history& history) {
   if (std::exchange(history.is_checked, true)) return;
-  const value inner = data::open_document(content).value;
+  const value inner = values::open_document(content).value;
   history.has_whole_records =
       is_event(inner) || (inner.kind() != content.value.kind() && treatment_of(content.value) != raw_values::parsed);
   std::string finding;
@@ -386,7 +386,7 @@ void sink_rows::check_first_record(std::string_view topic, const typed_value& co
 error sink_rows::explain(const topic_history& history, error refusal) const {
   if (history.has_whole_records && sink_.table != table_origin::created_by_user) {
     refusal.message +=
-        fmt::format(". To write the rows in these records, add {} to the connector", data::rows_settings);
+        fmt::format(". To write the rows in these records, add {} to the connector", values::rows_settings);
   }
   return refusal;
 }

@@ -20,7 +20,7 @@ constexpr std::int64_t infinite_past = -9'223'372'036'832'400'000;
 
 /// Converts ISO 8601 text to a date, or to a timestamp's microseconds.
 value count_time_text(const schema& given, const schema& styled, const value& text) {
-  const auto time = data::read_time(data::logical_type_of(given), text);
+  const auto time = values::read_time(values::logical_type_of(given), text);
   if (!time) return text;
   if (styled.name() == date_name) {
     const std::int64_t days = time->seconds / 86'400;
@@ -38,7 +38,7 @@ value to_styled_leaf(const schema& given, const schema& styled, const value& one
   if (styled.name() == date_name) return value::date(static_cast<std::int32_t>(one.integer()));
   if (styled.name() == timestamp_name) return value::timestamp(one.integer());
   if (styled.type() == schema_type::int64) return one;
-  value readable = data::to_readable(given, one);
+  value readable = values::to_readable(given, one);
   if (readable.kind() != value_kind::decimal) return readable;
   if (styled.type() == schema_type::string) return decimal_text(readable);
   // Each decimal of BSON has its own scale.
@@ -46,15 +46,15 @@ value to_styled_leaf(const schema& given, const schema& styled, const value& one
   return parse_decimal(decimal_text(readable), styled.scale()).value_or(readable);
 }
 
-bool is_calendar_kind(data::logical_kind kind) {
-  using enum data::logical_kind;
+bool is_calendar_kind(values::logical_kind kind) {
+  using enum values::logical_kind;
   return kind == date || kind == local_timestamp || kind == instant;
 }
 
 /// BSON has one type for dates and timestamps, and none for a time of day.
-schema typed_bson_leaf(const schema& type, data::logical_kind kind) {
-  if (kind == data::logical_kind::decimal) {
-    return type.name() == decimal_name && type.scale() != data::padded_decimal_scale ? type : schema::decimal(0);
+schema typed_bson_leaf(const schema& type, values::logical_kind kind) {
+  if (kind == values::logical_kind::decimal) {
+    return type.name() == decimal_name && type.scale() != values::padded_decimal_scale ? type : schema::decimal(0);
   }
   if (type.name() == date_name || type.name() == timestamp_name) return type;
   if (is_calendar_kind(kind)) return schema::timestamp();
@@ -64,8 +64,8 @@ schema typed_bson_leaf(const schema& type, data::logical_kind kind) {
 }  // namespace
 
 schema value_styler::styled_leaf(const schema& type) const {
-  using enum data::logical_kind;
-  data::logical_type logical = data::logical_type_of(type);
+  using enum values::logical_kind;
+  values::logical_type logical = values::logical_type_of(type);
   if (has_bson_dates_) return typed_bson_leaf(type, logical.kind);
   const bool has_typed_columns = fixes_scales_ && style_ == value_style::parquet;
   if (type.type() == schema_type::string) {
@@ -74,14 +74,15 @@ schema value_styler::styled_leaf(const schema& type) const {
     logical.fraction_digits = 6;
   }
   if (fixes_scales_ && logical.kind == decimal &&
-      (type.name() != decimal_name || type.scale() == data::padded_decimal_scale)) {
-    return schema::decimal(data::inferred_decimal_scale);
+      (type.name() != decimal_name || type.scale() == values::padded_decimal_scale)) {
+    return schema::decimal(values::inferred_decimal_scale);
   }
   if (style_ == value_style::unchanged) return type;
   if (type.name() == decimal_name) {
     // Query engines round the decimals of all files to the scale of one of them.
-    const bool widens = style_ == value_style::parquet && data::has_inferred_scales(given_);
-    return widens && type.scale() < data::inferred_decimal_scale ? schema::decimal(data::inferred_decimal_scale) : type;
+    const bool widens = style_ == value_style::parquet && values::has_inferred_scales(given_);
+    return widens && type.scale() < values::inferred_decimal_scale ? schema::decimal(values::inferred_decimal_scale)
+                                                                   : type;
   }
   if (logical.kind == decimal) {
     if (style_ == value_style::text_times) return type;
@@ -96,7 +97,7 @@ schema value_styler::styled_leaf(const schema& type) const {
   if (has_typed_columns) {
     // An Avro file keeps the name, so that its records can be restored with their types.
     out = out.named(type.type() == schema_type::string ? "io.debezium.time.MicroTimestamp" : type.name());
-    if (logical.kind == instant) out = out.parameter(data::utc_parameter, "true");
+    if (logical.kind == instant) out = out.parameter(values::utc_parameter, "true");
   }
   // The encoders of Parquet and Avro read these two.
   return out.parameter("moldau.timestamp.digits", std::to_string(logical.fraction_digits))
@@ -105,7 +106,7 @@ schema value_styler::styled_leaf(const schema& type) const {
 
 schema value_styler::styled_schema(const schema& type) {
   if (!type) return type;
-  const bool is_leaf = data::logical_type_of(type).kind != data::logical_kind::none;
+  const bool is_leaf = values::logical_type_of(type).kind != values::logical_kind::none;
   schema out = is_leaf ? styled_leaf(type)
                        : replace_member_types(type, [this](const schema& member) { return styled_schema(member); });
   if (out.is(type)) return type;
@@ -115,13 +116,13 @@ schema value_styler::styled_schema(const schema& type) {
 }
 
 value value_styler::to_bson_date(const schema& given, const value& one) {
-  auto time = data::read_time(data::logical_type_of(given), one);
-  if (!time || time->infinity != 0) return data::to_readable(given, one);
+  auto time = values::read_time(values::logical_type_of(given), one);
+  if (!time || time->infinity != 0) return values::to_readable(given, one);
   const std::int32_t finer_ns = time->nanoseconds % 1'000'000;
   has_cut_times_ |= finer_ns != 0;
   time->nanoseconds -= finer_ns;
   const std::optional<std::int64_t> ms = time->count(3);
-  return ms ? value::timestamp(*ms) : data::to_readable(given, one);
+  return ms ? value::timestamp(*ms) : values::to_readable(given, one);
 }
 
 value value_styler::styled_value(const schema& given, const schema& styled, const value& one) {
@@ -141,7 +142,7 @@ bool value_styler::changes(const schema& type) {
 
 void value_styler::apply(schema& type, value& content) {
   if (style_ == value_style::json) {
-    if (type) content = data::to_readable(std::exchange(type, schema()), content);
+    if (type) content = values::to_readable(std::exchange(type, schema()), content);
   } else if (changes(type)) {
     content = styled_value(given_, styled_, content);
     type = styled_;

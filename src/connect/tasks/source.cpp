@@ -42,7 +42,7 @@ error with_size_advice(error why, std::string_view topic) {
 bool holds_truncation(const abi::record& made) {
   const value& content = value::borrowed(made.content);
   return content.kind() == value_kind::structure && content.type().name().ends_with(".Envelope") &&
-         data::is_truncation(value::borrowed(made.key), content);
+         values::is_truncation(value::borrowed(made.key), content);
 }
 
 bool writes_readable_json(const named_converter& converter) {
@@ -202,8 +202,8 @@ result<void> source_runner::open() {
   MOLDAU_TRY_ASSIGN(value_, make_converter(env_, "value.converter"));
   MOLDAU_TRY_ASSIGN(header_, make_converter(env_, "header.converter"));
   const settings with({}, env_.config);
-  describes_keys_ = with.flag(data::opt_in::type_headers) && writes_readable_json(key_);
-  describes_values_ = with.flag(data::opt_in::type_headers) && writes_readable_json(value_);
+  describes_keys_ = with.flag(values::opt_in::type_headers) && writes_readable_json(key_);
+  describes_values_ = with.flag(values::opt_in::type_headers) && writes_readable_json(value_);
   // Some sources have a dead-letter topic of their own. A record that Kafka refuses can't reach it, so it isn't
   // skipped.
   for (const config_key& key : env_.connector->definition()) {

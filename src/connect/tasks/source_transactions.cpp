@@ -172,10 +172,10 @@ result<void> source_transactions::status() {
 result<void> source_transactions::send_offsets() {
   for (const auto& [partition, offset] : offsets_) {
     // A partition is only looked up by its text, and never given back.
-    if (survives_json(offset) && data::parse_json(data::to_json(partition))) continue;
+    if (survives_json(offset) && values::parse_json(values::to_json(partition))) continue;
     return fatal(
         fmt::format("the offset of source partition {} can't be stored unchanged as JSON, so nothing is committed",
-                    data::to_json(partition)));
+                    values::to_json(partition)));
   }
   for (const offset_table::entry& one : stored_.to_write(offsets_)) {
     // The connector's partitioner must not spread one key's offsets, or an older one could be read last.

@@ -64,10 +64,10 @@ result<void> task_status::retry_outage(const std::function<result<void>()>& atte
   for (int failures = 0;; ++failures) {
     const result<void> done = attempt();
     if (done && failures > 0) recovered(stall::start);
-    if (done || !data::opt_in::waits_out(settings({}, env_.config), done.error())) return done;
+    if (done || !values::opt_in::waits_out(settings({}, env_.config), done.error())) return done;
     if (failures == 0) env_.say(severity::warning, "can't start yet: " + done.error().message);
     stalled(stall::start, done.error().message);
-    if (!env_.wishes->wait_ms(data::backoff_ms(250, failures, 5'000))) return done;
+    if (!env_.wishes->wait_ms(values::backoff_ms(250, failures, 5'000))) return done;
     undo();
   }
 }

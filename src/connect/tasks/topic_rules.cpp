@@ -47,7 +47,7 @@ result<void> ensure_topic(const environment& env, task_status& status, const cli
 }
 
 result<std::vector<std::string>> matching_topics(std::string_view pattern, std::vector<std::string> names) {
-  MOLDAU_TRY_ASSIGN(const data::java_pattern compiled, data::java_pattern::compile(pattern));
+  MOLDAU_TRY_ASSIGN(const values::java_pattern compiled, values::java_pattern::compile(pattern));
   std::vector<std::string> out;
   for (std::string& name : names) {
     MOLDAU_TRY_ASSIGN(const bool matches, compiled.matches(name));

@@ -23,7 +23,7 @@ constexpr std::string_view envelope_suffix = ".Envelope";
 
 std::string describe_decimal_type(const schema& type) {
   const auto precision = detail::parse<std::int32_t>(type.parameter("connect.decimal.precision").value_or("0"));
-  const bool has_size = type.name() == decimal_name && type.scale() != data::padded_decimal_scale &&
+  const bool has_size = type.name() == decimal_name && type.scale() != values::padded_decimal_scale &&
                         std::in_range<std::uint8_t>(type.scale()) &&
                         std::in_range<std::uint8_t>(precision.value_or(-1));
   return has_size ? fmt::format("decimal({},{})", precision.value_or(0), type.scale()) : "decimal";
@@ -31,35 +31,35 @@ std::string describe_decimal_type(const schema& type) {
 
 std::string describe_text_type(const schema& type) {
   if (type.parameter("masked") || type.parameter("truncateLength")) return "string";
-  if (type.parameter(data::unknown_type_parameter)) return "unknown";
+  if (type.parameter(values::unknown_type_parameter)) return "unknown";
   const std::string_view known = records::find_json_type_name(type);
   const std::string_view name = known == "json" ? "json_text" : known.empty() ? "string" : known;
-  const auto in_postgres = type.parameter(data::postgres_type_parameter);
+  const auto in_postgres = type.parameter(values::postgres_type_parameter);
   return in_postgres && *in_postgres != name ? fmt::format("{}:{}", name, *in_postgres) : std::string(name);
 }
 
 /// JSON has a time as text, so its unit in the source doesn't matter.
-std::string_view describe_time_type(const schema& type, data::logical_type logical) {
+std::string_view describe_time_type(const schema& type, values::logical_type logical) {
   const bool has_nanoseconds = logical.fraction_digits == 9 && type.type() != schema_type::string;
   switch (logical.kind) {
-    case data::logical_kind::date:
+    case values::logical_kind::date:
       return "date";
-    case data::logical_kind::time:
+    case values::logical_kind::time:
       return "time";
-    case data::logical_kind::duration:
+    case values::logical_kind::duration:
       return "duration";
-    case data::logical_kind::local_timestamp:
+    case values::logical_kind::local_timestamp:
       return has_nanoseconds ? "timestamp_ns" : "timestamp";
     default:
-      return type.name() == timestamp_name && !type.parameter(data::utc_parameter) ? "timestamp_ms" : "timestamptz";
+      return type.name() == timestamp_name && !type.parameter(values::utc_parameter) ? "timestamp_ms" : "timestamptz";
   }
 }
 
 value describe_source_type(const schema& type) {
   if (!type) return {};
-  const data::logical_type logical = data::logical_type_of(type);
-  if (logical.kind == data::logical_kind::decimal) return describe_decimal_type(type);
-  if (logical.kind >= data::logical_kind::date && logical.kind <= data::logical_kind::duration) {
+  const values::logical_type logical = values::logical_type_of(type);
+  if (logical.kind == values::logical_kind::decimal) return describe_decimal_type(type);
+  if (logical.kind >= values::logical_kind::date && logical.kind <= values::logical_kind::duration) {
     return describe_time_type(type, logical);
   }
   if (type.type() == schema_type::string) return describe_text_type(type);
@@ -106,12 +106,13 @@ std::string_view type_header_writer::describe(const schema& key, const schema& c
   const auto is_structure = [](const schema& type) { return type && type.type() == schema_type::structure; };
   std::vector<value::entry> parts;
   if (is_structure(content) && !content.name().empty()) parts.emplace_back("name", content.name());
-  if (is_structure(content) && content.parameter(data::inferred_schema_parameter)) parts.emplace_back("inferred", true);
+  if (is_structure(content) && content.parameter(values::inferred_schema_parameter))
+    parts.emplace_back("inferred", true);
   if (is_structure(key)) parts.emplace_back("key", describe_source_type(key));
   if (is_structure(content)) parts.emplace_back("value", describe_source_type(content));
   if (known_.size() >= known_type_headers_max) known_.clear();
   described_pair& made = known_[{key.raw(), content.raw()}];
-  made = {key, content, parts.empty() ? std::string() : data::to_json(value::map(parts))};
+  made = {key, content, parts.empty() ? std::string() : values::to_json(value::map(parts))};
   return made.text;
 }
 
@@ -119,12 +120,12 @@ void type_header_reader::apply(std::string_view header, typed_value& key, typed_
   auto found = known_.find(header);
   if (found == known_.end()) {
     if (known_.size() >= known_type_headers_max) known_.clear();
-    const value described = data::parse_json(header).value_or(value());
+    const value described = values::parse_json(header).value_or(value());
     // A tombstone's header has no name, and its key must equal that of the deletion before it.
     type_pair types{.key = parse_value_type(described["key"], "moldau.Key"),
                     .content = parse_value_type(described["value"], described["name"].text())};
     if (types.content && described["inferred"] == value(true)) {
-      types.content = types.content.parameter(data::inferred_schema_parameter, "true");
+      types.content = types.content.parameter(values::inferred_schema_parameter, "true");
     }
     found = known_.emplace(header, std::move(types)).first;
   }

@@ -15,7 +15,7 @@ class AutoConverter : public ::testing::Test {
   /// The value as JSON, or the error's message.
   std::string read(std::string_view topic, std::string_view bytes) {
     const auto got = by_->from_bytes(topic, as_bytes(bytes));
-    return got ? data::to_json(got->value) : got.error().message;
+    return got ? values::to_json(got->value) : got.error().message;
   }
 
   std::optional<auto_converter> by_;

@@ -42,7 +42,7 @@ TEST(QuickJson, ReadsWhatTheConverterWrites) {
 
 TEST(QuickJson, LeavesWhatIsUnusualToTheOrdinaryReader) {
   const schema row = schema::structure().field("a", schema::int32()).field("b", schema::float64().optional());
-  data::quick_typed_json quick;
+  values::quick_typed_json quick;
   ASSERT_TRUE(quick.read(row, R"({"a":1,"b":2.5})"));
   EXPECT_EQ(quick.read(row, R"({"a":1,"b":null})"), value::structure(row, {1, {}}));
   for (const char* text : {R"({"b":2.5,"a":1})", R"({"a":1})", R"({"a":1,"b":2.5,"c":3})", R"({"a": 1,"b":2.5})",
@@ -78,7 +78,7 @@ TEST(QuickJson, ARepeatedSchemaMemberDoesNotChangeLaterMessages) {
 
 TEST(QuickJson, AnEscapeInANameIsNotTakenLiterally) {
   const schema row = schema::structure().field(R"(a\nb)", schema::int32());
-  EXPECT_FALSE(data::quick_typed_json().read(row, R"({"a\nb":1})"));
+  EXPECT_FALSE(values::quick_typed_json().read(row, R"({"a\nb":1})"));
 }
 
 }  // namespace

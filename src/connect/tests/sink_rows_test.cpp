@@ -64,14 +64,14 @@ class SinkRows : public ::testing::Test {
     if (!read) return read.error().why.message;
     if (!*read) return "dropped";
     last_ = (*read)->content.value;
-    return data::to_json((*read)->key.value) + " " + data::to_json(last_);
+    return values::to_json((*read)->key.value) + " " + values::to_json(last_);
   }
 
   std::optional<sink_rows> rows_;
   topic_history history_;
   value last_;
   value key_ = value::structure(schema::structure().field("id", schema::int32()), {7});
-  std::string whole_ = R"({"id":7} )" + data::to_json(event("c"));
+  std::string whole_ = R"({"id":7} )" + values::to_json(event("c"));
 };
 
 TEST_F(SinkRows, JsonStaysAsItIsAndGetsAdviceUnlessTheUserHasChosen) {
@@ -96,7 +96,7 @@ TEST_F(SinkRows, ATransformOfValuesOrASinkThatAppliesEventsGetsThemWhole) {
 TEST_F(SinkRows, ATruncationStaysWholeForASinkThatAppliesIt) {
   key_ = value();
   start({.rows = row_need::preferred, .applies_truncations = true}, true);
-  EXPECT_EQ(pass(event("t")), "null " + data::to_json(event("t")));
+  EXPECT_EQ(pass(event("t")), "null " + values::to_json(event("t")));
   EXPECT_FALSE(history_.has_several_tables);
   const value other = value::map({{"connector", "postgresql"}, {"table", "other"}});
   pass(value::map({{"op", "c"}, {"source", other}, {"after", value::map({{"id", 1}})}}));
@@ -105,7 +105,7 @@ TEST_F(SinkRows, ATruncationStaysWholeForASinkThatAppliesIt) {
 
 TEST_F(SinkRows, ALakeGetsOnlyTheDeclaredTypesOfADocument) {
   const schema inferred = schema::structure("shop.users")
-                              .parameter(data::inferred_schema_parameter, "true")
+                              .parameter(values::inferred_schema_parameter, "true")
                               .field("score", schema::int32())
                               .field("visits", schema::int64())
                               .field("price", schema::decimal(0));
@@ -115,9 +115,9 @@ TEST_F(SinkRows, ALakeGetsOnlyTheDeclaredTypesOfADocument) {
   for (const value& document : {unwrapped, text}) {
     pass(document);
     EXPECT_EQ(last_.kind(), value_kind::map);
-    EXPECT_FALSE(data::is_declared_number(last_["score"]));
-    EXPECT_TRUE(data::is_declared_number(last_["visits"]));
-    EXPECT_TRUE(data::is_declared_number(last_["price"]));
+    EXPECT_FALSE(values::is_declared_number(last_["score"]));
+    EXPECT_TRUE(values::is_declared_number(last_["visits"]));
+    EXPECT_TRUE(values::is_declared_number(last_["price"]));
   }
   start({.rows = row_need::preferred,
          .style = value_style::parquet,
@@ -154,7 +154,7 @@ TEST_F(SinkRows, ADocumentsIdIsItsKeyAndKeepsItsTypeInMongoDb) {
   EXPECT_EQ(pass(change), R"("{\"_id\":{\"$oid\":\"a\"}}" "{\"_id\":{\"$oid\":\"a\"}}")");
   start(sql, true);
   key_ = value::map({{"id", R"({"$oid":"a"})"}});
-  EXPECT_EQ(pass(data::parse_json(R"({"op":"d","after":null,"source":{"connector":"mongodb"}})").value()),
+  EXPECT_EQ(pass(values::parse_json(R"({"op":"d","after":null,"source":{"connector":"mongodb"}})").value()),
             R"({"_id":"a"} null)");
 }
 
@@ -173,12 +173,12 @@ TEST_F(SinkRows, TypedValuesKeepTheDatesAndDecimalsOfADocument) {
   start(sql, true, {{"moldau.typed.values", "true"}});
   EXPECT_EQ(pass(document),
             R"({"_id":1} {"_id":1,"at":["1970-01-01T00:00:01Z"],"sum":2.50,"note":"1970-01-01T00:00:01Z"})");
-  EXPECT_EQ(data::count_marked_time(last_["at"].items()[0], 3), 1000);
-  EXPECT_EQ(data::marked_kind(last_["note"]), data::logical_kind::none);
+  EXPECT_EQ(values::count_marked_time(last_["at"].items()[0], 3), 1000);
+  EXPECT_EQ(values::marked_kind(last_["note"]), values::logical_kind::none);
   EXPECT_EQ(last_["sum"].kind(), value_kind::decimal);
   start(sql, true);
   pass(document);
-  EXPECT_EQ(data::marked_kind(last_["at"].items()[0]), data::logical_kind::none);
+  EXPECT_EQ(values::marked_kind(last_["at"].items()[0]), values::logical_kind::none);
 }
 
 TEST(ValueStyler, GivesADecimalWithoutAScaleOneAndNeverRounds) {
@@ -207,7 +207,7 @@ TEST(ValueStyler, KeepsMicrosecondsAndDecimalsWithoutAScale) {
     schema type = row;
     value content = value::structure(row, {value::array({std::int64_t{1}, value()}), sum});
     value_styler(style).apply(type, content);
-    EXPECT_EQ(data::to_json(content), expected);
+    EXPECT_EQ(values::to_json(content), expected);
     EXPECT_TRUE(content.type().is(type));
   }
 }

@@ -52,7 +52,7 @@ record plain(value of) {
 
 std::string shown(const result<std::optional<record>>& of) {
   if (!of) return "error: " + of.error().message;
-  return *of ? data::java_text((*of)->value) : "dropped";
+  return *of ? values::java_text((*of)->value) : "dropped";
 }
 
 TEST(StockTransforms, ChangeFieldsOfStructures) {
@@ -83,7 +83,7 @@ TEST(StockTransforms, RouteAndMakeKeys) {
   EXPECT_EQ(transformed("RegexRouter", {{"regex", "(ord).*"}, {"replacement", "x-$1"}}, ordered()).value()->topic,
             "x-ord");
   EXPECT_EQ(transformed("TimestampRouter", {}, ordered()).value()->topic, "orders-20200101");
-  EXPECT_EQ(data::java_text(transformed("ValueToKey", {{"fields", "id"}}, ordered()).value()->key), "Struct{id=300}");
+  EXPECT_EQ(values::java_text(transformed("ValueToKey", {{"fields", "id"}}, ordered()).value()->key), "Struct{id=300}");
   EXPECT_EQ(transformed("HeaderFrom$Value", {{"fields", "id"}, {"headers", "h"}, {"operation", "move"}}, ordered())
                 .value()
                 ->headers.front()
@@ -215,7 +215,7 @@ TEST(TransformChain, WarnsOnceOfACastThatChangesAValuesMeaning) {
   for (const auto& [given, type, expected] : cases) {
     const std::string got = warnings_of("Cast$Value", {{"spec", "v:" + type}}, given);
     EXPECT_TRUE(expected.empty() ? got.empty() : got.contains(expected) && got.contains("field v"))
-        << data::java_text(given) << " as " << type << ": " << got;
+        << values::java_text(given) << " as " << type << ": " << got;
   }
 }
 
@@ -253,7 +253,7 @@ std::string with_edition(const std::string& type, const properties& with, const 
   error_handler errors(env, status);
   const auto out = chain->apply({.topic = "t", .value_schema = given.type(), .value = given}, errors, {});
   if (!out) return "error: " + out.error().message;
-  return data::to_json(data::to_readable((*out)->value_schema, (*out)->value));
+  return values::to_json(values::to_readable((*out)->value_schema, (*out)->value));
 }
 
 /// `expected` is the field's JSON, or a part of the error.
@@ -306,7 +306,7 @@ TEST(TransformsOfTheEdition, TimestampConverterKeepsFractionsAndRefusesImpossibl
 }
 
 TEST(TransformsOfTheEdition, MasksReachNestedFields) {
-  const value document = data::parse_json(R"({"c":{"ssn":"S","n":1},"l":[{"ssn":"S"},{}]})").value();
+  const value document = values::parse_json(R"({"c":{"ssn":"S","n":1},"l":[{"ssn":"S"},{}]})").value();
   EXPECT_EQ(with_edition("MaskField", {{"fields", "c.ssn,l.ssn,absent"}}, document),
             R"({"c":{"ssn":"","n":1},"l":[{"ssn":""},{}]})");
   EXPECT_EQ(with_edition("ReplaceField", {{"exclude", "c.ssn,l.ssn"}}, document), R"({"c":{"n":1},"l":[{},{}]})");
@@ -327,8 +327,8 @@ TEST(TransformsOfTheEdition, AMaskThatMissesAFieldOfTheRecordFailsTheTask) {
       {R"({"op":"c","source":{"connector":"mongodb"},"after":"{\"ssn\":1}"})", "ssn",
        "ExtractNewDocumentState before"}};
   for (const auto& [given, name, expected] : cases) {
-    expect_field(with_edition("MaskField", {{"fields", name}}, data::parse_json(given).value()), expected);
-    expect_field(with_edition("ReplaceField", {{"exclude", name}}, data::parse_json(given).value()), expected);
+    expect_field(with_edition("MaskField", {{"fields", name}}, values::parse_json(given).value()), expected);
+    expect_field(with_edition("ReplaceField", {{"exclude", name}}, values::parse_json(given).value()), expected);
   }
 }
 

@@ -22,7 +22,7 @@ schema price_row() {
 
 typed_value read_with_header(std::string_view header, std::string_view json) {
   typed_value key;
-  typed_value content{.value = data::parse_record_json(json).value()};
+  typed_value content{.value = values::parse_record_json(json).value()};
   type_header_reader().apply(header, key, content);
   return content;
 }
@@ -33,7 +33,7 @@ TEST(TypeHeader, GivesPlainJsonTheTypesOfItsSource) {
             R"json({"name":"shop.prices.Value","value":{"day":"date","sum":"decimal(9,2)","span":"time"}})json");
   const typed_value row = read_with_header(header, R"({"day":"1970-01-03","sum":2.5,"span":"-100:00:00.000001"})");
   EXPECT_EQ(row.value["day"], value::date(2));
-  EXPECT_EQ(data::to_json(row.value["sum"]), "2.50");
+  EXPECT_EQ(values::to_json(row.value["sum"]), "2.50");
   EXPECT_EQ(row.value["span"], value(std::int64_t{-360'000'000'001}));
 }
 
@@ -44,7 +44,7 @@ TEST(TypeHeader, LeavesARecordThatAnotherProgramHasChanged) {
         R"({"day":null,"sum":1,"span":null,"more":1})", R"({"day":null,"total":1,"span":null})"}) {
     const typed_value row = read_with_header(header, json);
     EXPECT_FALSE(row.schema) << json;
-    EXPECT_EQ(data::to_json(row.value), json);
+    EXPECT_EQ(values::to_json(row.value), json);
   }
   EXPECT_FALSE(read_with_header("{", R"({"day":null})").schema);
 }
@@ -68,8 +68,8 @@ TEST(DeletionColumn, GivesADeletionTheSchemaOfTheRowsBeforeIt) {
   column.apply(row, {}, false);
   typed_value deletion{.value = value::map({{"day", "1970-01-03"}, {"__deleted", true}})};
   column.apply(deletion, {}, false);
-  EXPECT_EQ(data::to_json(row.value), R"({"day":2,"sum":null,"span":0,"__deleted":false})");
-  EXPECT_EQ(data::to_json(deletion.value), R"({"day":2,"sum":null,"span":null,"__deleted":true})");
+  EXPECT_EQ(values::to_json(row.value), R"({"day":2,"sum":null,"span":0,"__deleted":false})");
+  EXPECT_EQ(values::to_json(deletion.value), R"({"day":2,"sum":null,"span":null,"__deleted":true})");
   EXPECT_TRUE(deletion.schema.is(row.schema));
 }
 

@@ -35,7 +35,7 @@ result<std::string_view> field_name_at(const value& map, std::size_t index) {
 /// Debezium's decimal without a fixed scale is a structure, but one value.
 bool is_decimal_structure(const schema& type) {
   return type && type.type() == schema_type::structure &&
-         data::logical_type_of(type).kind == data::logical_kind::decimal;
+         values::logical_type_of(type).kind == values::logical_kind::decimal;
 }
 
 result<value> name_masked_field(result<value> masked, std::string_view name) {
@@ -86,7 +86,7 @@ result<void> replace_field::configure(const settings& with) {
     renames_[one.substr(0, colon)] = one.substr(colon + 1);
   }
   for (const std::string& name : excluded_) {
-    if (name.contains('.') && with.flag(data::opt_in::strict_masks)) nested_.try_emplace(name);
+    if (name.contains('.') && with.flag(values::opt_in::strict_masks)) nested_.try_emplace(name);
   }
   replaces_null_ = with.flag("replace.null.with.default");
   return {};
@@ -175,7 +175,7 @@ result<void> insert_field::configure(const settings& with) {
   add(with, "static.field", schema::string(),
       [text = value(with.text("static.value"))](const record&) { return text; });
   if (added_.empty()) return fail(errc::invalid_argument, "No field insertion configured");
-  keeps_types_ = with.flag(data::opt_in::typed_values);
+  keeps_types_ = with.flag(values::opt_in::typed_values);
   replaces_null_ = with.flag("replace.null.with.default");
   return {};
 }
@@ -190,8 +190,9 @@ result<typed_value> insert_field::change(typed_value part, record& whole) {
       value content = one.get(whole);
       if (content.kind() == value_kind::timestamp) {
         // Without a schema, Kafka makes a time a plain number.
-        content = keeps_types_ ? data::mark_time(data::logical_kind::instant, data::to_readable(one.type, content))
-                               : value(content.integer());
+        content = keeps_types_
+                      ? values::mark_time(values::logical_kind::instant, values::to_readable(one.type, content))
+                      : value(content.integer());
       }
       if (!content.is_null()) put_entry(entries, one.name, std::move(content));
     }
@@ -226,7 +227,7 @@ result<void> extract_field::configure(const settings& with) {
   const bool is_path = detail::equals_without_case(with.text("field.syntax.version"), "V2");
   path_ = {std::string(with.text("field"))};
   if (is_path) {
-    MOLDAU_TRY_ASSIGN(path_, data::split_field_path(with.text("field")));
+    MOLDAU_TRY_ASSIGN(path_, values::split_field_path(with.text("field")));
   }
   replaces_null_ = with.flag("replace.null.with.default");
   return {};
@@ -269,7 +270,7 @@ config_definition flatten::definition() {
 }
 result<void> flatten::configure(const settings& with) {
   delimiter_ = with.text("delimiter");
-  keeps_maps_ = with.flag(data::opt_in::typed_values);
+  keeps_maps_ = with.flag(values::opt_in::typed_values);
   replaces_null_ = with.flag("replace.null.with.default");
   return {};
 }
@@ -348,8 +349,8 @@ config_definition mask_field::definition() {
 result<void> mask_field::configure(const settings& with) {
   for (std::string& one : with.list("fields")) fields_.insert(std::move(one));
   replacement_ = with.text("replacement");
-  follows_paths_ = with.flag(data::opt_in::strict_masks);
-  drops_text_types_ = with.flag(data::opt_in::typed_values);
+  follows_paths_ = with.flag(values::opt_in::strict_masks);
+  drops_text_types_ = with.flag(values::opt_in::typed_values);
   replaces_null_ = with.flag("replace.null.with.default");
   return {};
 }
@@ -366,7 +367,7 @@ result<value> mask_field::masked(const value& what) const {
     case value_kind::float32:
     case value_kind::float64: {
       MOLDAU_TRY_ASSIGN(const value number, parse_decimal(digits));
-      return data::convert_number(number, static_cast<schema_type>(what.kind()));
+      return values::convert_number(number, static_cast<schema_type>(what.kind()));
     }
     case value_kind::decimal: {
       // Converters need the scale of the field's schema.
@@ -442,7 +443,7 @@ result<typed_value> mask_field::change(typed_value part, record&) {
     schema_parts parts = part.schema.parts();
     for (auto& [name, type] : parts.fields) {
       if (!fields_.contains(name) || type.type() != schema_type::string) continue;
-      if (type.name().starts_with("io.debezium.") || type.parameter(data::postgres_type_parameter)) {
+      if (type.name().starts_with("io.debezium.") || type.parameter(values::postgres_type_parameter)) {
         type = schema::string().optional(type.is_optional() || type.default_value());
       }
     }

@@ -138,7 +138,7 @@ class value_to_key : public transform {
 
  private:
   std::vector<std::string> fields_;
-  data::value_placeholder placeholder_;
+  values::value_placeholder placeholder_;
   bool replaces_null_ = true;
   schema_memory schemas_;
 };

@@ -28,7 +28,7 @@ inline constexpr std::string_view marks_deletions_key = "__moldau.marks.deletion
 
 /// Marks a transformed deletion again, and removes the nulls that stand for the fields outside its key.
 inline void restore_deletion(record& one, const value& before) {
-  const value row = one.value_schema ? data::to_readable(one.value_schema, one.value) : one.value;
+  const value row = one.value_schema ? values::to_readable(one.value_schema, one.value) : one.value;
   std::vector<value::entry> entries;
   for (std::size_t i = 0; i < row.map_size(); ++i) {
     if (row.map_value(i).is_null() || row.map_key(i).text() == deletion_marker) continue;

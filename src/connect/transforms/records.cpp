@@ -126,14 +126,14 @@ config_definition regex_router::definition() {
            .is_required = true,
            .importance = importance::high,
            .doc = "An expression that the whole name of a topic matches.",
-           .check = data::check_java_pattern},
+           .check = values::check_java_pattern},
           {.name = "replacement",
            .is_required = true,
            .importance = importance::high,
            .doc = "The new name, with $1 for the first group."}};
 }
 result<void> regex_router::configure(const settings& with) {
-  MOLDAU_TRY_ASSIGN(pattern_, data::java_pattern::compile(with.text("regex")));
+  MOLDAU_TRY_ASSIGN(pattern_, values::java_pattern::compile(with.text("regex")));
   replacement_ = with.text("replacement");
   return {};
 }
@@ -184,10 +184,10 @@ config_definition topic_name_matches::definition() {
   return {{.name = "pattern",
            .is_required = true,
            .doc = "An expression that the topic's whole name matches.",
-           .check = data::check_java_pattern}};
+           .check = values::check_java_pattern}};
 }
 result<void> topic_name_matches::configure(const settings& with) {
-  MOLDAU_TRY_ASSIGN(pattern_, data::java_pattern::compile(with.text("pattern")));
+  MOLDAU_TRY_ASSIGN(pattern_, values::java_pattern::compile(with.text("pattern")));
   return {};
 }
 result<bool> topic_name_matches::test(const record& of) {

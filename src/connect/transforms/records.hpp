@@ -61,7 +61,7 @@ class regex_router : public transform {
   result<std::optional<record>> apply(record in) override;
 
  private:
-  data::java_pattern pattern_;
+  values::java_pattern pattern_;
   std::string replacement_;
 };
 
@@ -100,7 +100,7 @@ class topic_name_matches : public predicate {
   result<bool> test(const record& of) override;
 
  private:
-  data::java_pattern pattern_;
+  values::java_pattern pattern_;
 };
 
 }  // namespace moldau::connect

@@ -13,9 +13,9 @@ namespace moldau::connect {
 namespace {
 
 value to_sql_text(const schema& type, const value& from) {
-  const value readable = data::to_readable(type, from);
+  const value readable = values::to_readable(type, from);
   const bool is_kept = from.is_null() || readable.kind() == value_kind::string || readable.kind() == value_kind::bytes;
-  return is_kept ? readable : data::to_json(readable);
+  return is_kept ? readable : values::to_json(readable);
 }
 
 result<typed_value> read_sql_part(const record& from, sql::record_part part) {
@@ -54,7 +54,7 @@ result<typed_value> read_sql_part(const record& from, sql::record_part part) {
 
 /// Errors: an expression of the query uses a field that holds the placeholder.
 result<void> check_available(std::span<const sql::used_field> fields, const sql::field_view& parent,
-                             const data::value_placeholder& placeholder) {
+                             const values::value_placeholder& placeholder) {
   for (const sql::used_field& used : fields) {
     for (std::size_t i = 0; used.part == sql::record_part::value && i < sql::count_fields(parent); ++i) {
       const sql::field_view field = sql::field_at(parent, i);
@@ -90,7 +90,7 @@ config_definition sql_transform::definition() {
 result<void> sql_transform::configure(const settings& with) {
   MOLDAU_TRY_ASSIGN(auto query,
                     sql::record_query::make(std::string(with.text("query")), !with.flag("allow.missing.fields")));
-  builder_.emplace(query_.emplace(std::move(query)), with.flag(data::opt_in::typed_values));
+  builder_.emplace(query_.emplace(std::move(query)), with.flag(values::opt_in::typed_values));
   placeholder_ = read_placeholder(with);
   return {};
 }

@@ -20,7 +20,7 @@ class sql_transform : public batch_transform {
  private:
   [[nodiscard]] result<bool> pass_tombstone() const;
 
-  data::value_placeholder placeholder_;
+  values::value_placeholder placeholder_;
   std::optional<moldau::sql::record_query> query_;
   std::optional<moldau::sql::record_builder> builder_;
 };

@@ -12,8 +12,9 @@ namespace moldau::connect {
 
 inline constexpr std::string_view placeholder_key = "unavailable.value.placeholder";
 
-[[nodiscard]] inline data::value_placeholder read_placeholder(const settings& with) {
-  return data::value_placeholder(with.has(placeholder_key) ? with.text(placeholder_key) : data::default_placeholder);
+[[nodiscard]] inline values::value_placeholder read_placeholder(const settings& with) {
+  return values::value_placeholder(with.has(placeholder_key) ? with.text(placeholder_key)
+                                                             : values::default_placeholder);
 }
 
 [[nodiscard]] inline std::unexpected<error> refuse_placeholder(std::string_view field) {

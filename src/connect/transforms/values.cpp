@@ -56,11 +56,11 @@ result<value> cast_value(const value& from, schema_type to, bool is_exact) {
   const bool is_text = kind == value_kind::string;
   if (to == schema_type::boolean) {
     if (is_exact && is_text) return parse_boolean(from.text());
-    if (is_exact && (kind == value_kind::decimal ? data::has_fraction(from) : from.number() != 0)) return value(true);
+    if (is_exact && (kind == value_kind::decimal ? values::has_fraction(from) : from.number() != 0)) return value(true);
     if (is_text) return value(detail::equals_without_case(from.text(), "true"));
-    return value(!data::is_below_one(from));
+    return value(!values::is_below_one(from));
   }
-  return is_text ? data::parse_number(from.text(), to) : data::convert_number(from, to);
+  return is_text ? values::parse_number(from.text(), to) : values::convert_number(from, to);
 }
 
 /// A number as it was written. Unlike a double, a long double holds every int64.
@@ -79,7 +79,7 @@ std::string_view cast_surprise(const value& from, const value& to) {
   const bool is_decimal = from.kind() == value_kind::decimal;
   const bool has_lost_fraction =
       !is_floating(to) &&
-      (is_decimal ? data::has_fraction(from) : is_floating(from) && from.number() != std::trunc(from.number()));
+      (is_decimal ? values::has_fraction(from) : is_floating(from) && from.number() != std::trunc(from.number()));
   if (to.kind() == value_kind::boolean) {
     if (to.boolean()) return {};
     if (has_lost_fraction) return "a number between -1 and 1 became false";
@@ -158,20 +158,20 @@ result<void> cast::configure(const settings& with) {
     }
   }
   if (!whole_ && fields_.empty()) return fail(errc::invalid_argument, "spec: it names no type");
-  keeps_types_ = with.flag(data::opt_in::typed_values);
+  keeps_types_ = with.flag(values::opt_in::typed_values);
   replaces_null_ = with.flag("replace.null.with.default");
   return {};
 }
 value cast::prepare(const schema& type, const value& from, schema_type to) const {
   if (!keeps_types_ || !type.name().starts_with("io.debezium.")) return from;
-  const bool is_decimal = data::logical_type_of(type).kind == data::logical_kind::decimal;
-  return is_decimal || to == schema_type::string ? data::to_readable(type, from) : from;
+  const bool is_decimal = values::logical_type_of(type).kind == values::logical_kind::decimal;
+  return is_decimal || to == schema_type::string ? values::to_readable(type, from) : from;
 }
 result<value> cast::cast_field(std::string_view name, const value& from, schema_type to) {
   result<value> out = cast_value(from, to, keeps_types_);
   if (out && keeps_types_) {
     const result<void> checked = check_exact_cast(from, *out);
-    out = checked ? result<value>(data::declare_number(*out)) : std::unexpected(checked.error());
+    out = checked ? result<value>(values::declare_number(*out)) : std::unexpected(checked.error());
   }
   if (out) {
     if (!keeps_types_ || to != schema_type::boolean) warn_once(name, cast_surprise(from, *out));
@@ -189,7 +189,7 @@ result<typed_value> cast::change(typed_value part, record&) {
     if (!part.schema) return typed_value{{}, std::move(changed)};
     const auto make_schema = [&] {
       // A logical type's name would no longer be true.
-      const bool is_logical = data::kind_of(part.schema) != static_cast<value_kind>(part.schema.type());
+      const bool is_logical = values::kind_of(part.schema) != static_cast<value_kind>(part.schema.type());
       return cast_schema(part.schema, *whole_, is_logical ? schema_parts() : basics_of(part.schema), keeps_types_);
     };
     MOLDAU_TRY_ASSIGN(schema type, schemas_.get(part.schema, make_schema));
@@ -252,7 +252,7 @@ result<void> timestamp_converter::configure(const settings& with) {
                 "TimestampConverter requires format option to be specified when using string "
                 "timestamps");
   }
-  keeps_types_ = with.flag(data::opt_in::typed_values);
+  keeps_types_ = with.flag(values::opt_in::typed_values);
   const std::string_view mistake = format_.pattern_surprise(keeps_types_);
   if (keeps_types_ && !mistake.empty()) return fail(errc::invalid_argument, std::string(mistake));
   warn_once(field_, mistake);
@@ -266,9 +266,9 @@ result<void> timestamp_converter::configure(const settings& with) {
   return {};
 }
 result<date_format::precise_time> timestamp_converter::to_precise_time(const schema& type, const value& from) {
-  const data::logical_type logical = data::logical_type_of(type);
-  if (logical.kind >= data::logical_kind::date && logical.kind <= data::logical_kind::instant) {
-    MOLDAU_TRY_ASSIGN(data::exact_time time, data::read_time(logical, from));
+  const values::logical_type logical = values::logical_type_of(type);
+  if (logical.kind >= values::logical_kind::date && logical.kind <= values::logical_kind::instant) {
+    MOLDAU_TRY_ASSIGN(values::exact_time time, values::read_time(logical, from));
     const std::int32_t finer_ns = time.nanoseconds % 1'000'000;
     time.nanoseconds -= finer_ns;
     const std::optional<std::int64_t> ms = time.count(3);
@@ -280,13 +280,13 @@ result<date_format::precise_time> timestamp_converter::to_precise_time(const sch
   }
   MOLDAU_TRY_ASSIGN(const std::int64_t ms, to_ms(from));
   if (from.kind() != value_kind::int64 || units_ <= 1) return precise_time{ms};
-  return precise_time{data::floor_div(from.integer(), units_),
-                      static_cast<std::int32_t>(data::floor_mod(from.integer(), units_) * (1'000'000 / units_))};
+  return precise_time{values::floor_div(from.integer(), units_),
+                      static_cast<std::int32_t>(values::floor_mod(from.integer(), units_) * (1'000'000 / units_))};
 }
 schema timestamp_converter::finer_schema(const schema& given) const {
-  using enum data::logical_kind;
+  using enum values::logical_kind;
   if (!keeps_types_ || (target_ != "Timestamp" && target_ != "Time")) return {};
-  const data::logical_type logical = data::logical_type_of(given);
+  const values::logical_type logical = values::logical_type_of(given);
   const bool is_text = logical.kind == none && given.type() == schema_type::string;
   const int unix_digits = units_ == 1000 ? 6 : units_ > 1000 ? 9 : 3;
   const int digits = is_text ? format_.fraction_digits() : logical.kind == none ? unix_digits : logical.fraction_digits;
@@ -299,24 +299,24 @@ schema timestamp_converter::finer_schema(const schema& given) const {
   return schema::int64().named(fmt::format("io.debezium.time.{}{}", has_ns ? "Nano" : "Micro", target_));
 }
 result<value> timestamp_converter::convert_exactly(const schema& type, const value& from) {
-  const schema& known = type ? type : data::marked_time_type(from);
+  const schema& known = type ? type : values::marked_time_type(from);
   MOLDAU_TRY_ASSIGN(precise_time time, to_precise_time(known, from));
   if (target_ == "string") return value(format_.format_exactly(time));
   const schema finer = finer_schema(known                               ? known
                                     : from.kind() == value_kind::string ? schema::string()
                                                                         : schema::int64());
   if (target_ == "Date" || (target_ == "unix" && units_ <= 1) || (!finer && time.ns == 0)) return from_ms(time.ms);
-  if (target_ == "Time") time.ms = data::floor_mod(time.ms, data::ms_per_day);
-  const data::exact_time exact{data::floor_div(time.ms, 1000),
-                               static_cast<std::int32_t>(data::floor_mod(time.ms, 1000) * 1'000'000 + time.ns)};
+  if (target_ == "Time") time.ms = values::floor_mod(time.ms, values::ms_per_day);
+  const values::exact_time exact{values::floor_div(time.ms, 1000),
+                                 static_cast<std::int32_t>(values::floor_mod(time.ms, 1000) * 1'000'000 + time.ns)};
   if (target_ == "unix") {
     MOLDAU_TRY_ASSIGN(const value count, from_ms(time.ms));
     return value(count.integer() + time.ns / (1'000'000 / units_));
   }
   if (!finer) return bad_data("The time has more digits after its seconds than the format. Write one S for each");
-  const data::logical_type logical = data::logical_type_of(finer);
+  const values::logical_type logical = values::logical_type_of(finer);
   if (!type || finer.type() == schema_type::string) {
-    return data::mark_time(logical.kind, value(data::time_text(logical.kind, exact)));
+    return values::mark_time(logical.kind, value(values::time_text(logical.kind, exact)));
   }
   const std::optional<std::int64_t> count = exact.count(logical.fraction_digits);
   if (!count) return bad_data("The time has more digits after its seconds than the format, or is out of range");
@@ -325,15 +325,15 @@ result<value> timestamp_converter::convert_exactly(const schema& type, const val
 result<std::int64_t> timestamp_converter::to_ms(const value& from) {
   switch (from.kind()) {
     case value_kind::date:
-      return from.integer() * data::ms_per_day;
+      return from.integer() * values::ms_per_day;
     case value_kind::time:
     case value_kind::timestamp:
       return from.integer();
     case value_kind::int64:
       // A time of day is a small number.
       if (const std::string doubt =
-              data::describe_unlikely_time(from.integer(), units_ < 0 ? 1'000'000'000 : 1'000'000 / units_, field_);
-          !doubt.empty() && target_ != "Time" && from.integer() >= data::ms_per_day) {
+              values::describe_unlikely_time(from.integer(), units_ < 0 ? 1'000'000'000 : 1'000'000 / units_, field_);
+          !doubt.empty() && target_ != "Time" && from.integer() >= values::ms_per_day) {
         warn_of_unlikely_time("the " + doubt +
                               ". Set unix.precision to its unit: seconds, milliseconds, microseconds or nanoseconds");
       } else if (units_ > 1 && from.integer() % units_ != 0 && target_ != "Date" && !keeps_types_) {
@@ -353,10 +353,10 @@ result<std::int64_t> timestamp_converter::to_ms(const value& from) {
 }
 result<value> timestamp_converter::from_ms(std::int64_t ms) const {
   if (target_ == "string") return value(format_.format(ms));
-  if (target_ == "Time") return value::time(static_cast<std::int32_t>(data::floor_mod(ms, data::ms_per_day)));
+  if (target_ == "Time") return value::time(static_cast<std::int32_t>(values::floor_mod(ms, values::ms_per_day)));
   if (target_ == "Timestamp") return value::timestamp(ms);
   if (target_ == "Date") {
-    const std::int64_t days = data::floor_div(ms, data::ms_per_day);
+    const std::int64_t days = values::floor_div(ms, values::ms_per_day);
     if (!std::in_range<std::int32_t>(days)) return bad_data(fmt::format("The time {} is out of range for a Date", ms));
     return value::date(static_cast<std::int32_t>(days));
   }

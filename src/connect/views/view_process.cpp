@@ -106,7 +106,7 @@ result<std::string> prepare_view_folder(const worker_config& worker, std::string
   struct stat found{};
   if (::lstat(root.c_str(), &found) != 0 || !S_ISDIR(found.st_mode) || found.st_uid != ::geteuid())
     return refuse("it isn't this user's folder");
-  return root / ("group-" + data::percent_encode(worker.text("group.id"))) / view;
+  return root / ("group-" + values::percent_encode(worker.text("group.id"))) / view;
 }
 
 void remove_view_folder(const std::string& folder) {

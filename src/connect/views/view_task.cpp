@@ -6,10 +6,10 @@
 #include <chrono>
 #include <nlohmann/json.hpp>
 
-#include "core/base/topic_name.hpp"
 #include "connect/converters/registry_converter.hpp"
 #include "connect/tasks/status.hpp"
 #include "connect/views/view_process.hpp"
+#include "core/base/topic_name.hpp"
 
 namespace moldau::connect {
 namespace {

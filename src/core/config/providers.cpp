@@ -91,7 +91,7 @@ result<config_providers::provider> config_providers::read_provider(const setting
   provider out;
   if (short_name == "EnvVarConfigProvider") {
     out.allowed_names = text_of(properties, prefix + ".param.allowlist.pattern");
-    if (out.allowed_names && !data::java_pattern::compile(*out.allowed_names)) {
+    if (out.allowed_names && !values::java_pattern::compile(*out.allowed_names)) {
       return fail(errc::invalid_config, fmt::format("{}.param.allowlist.pattern: '{}' isn't a regular expression.",
                                                     prefix, *out.allowed_names));
     }
@@ -170,7 +170,7 @@ result<config_providers::found> config_providers::look_up_variable(const provide
                                                   wanted.whole, wanted.provider, wanted.key));
   }
   const auto allows = [&](const std::string& text) {
-    const auto pattern = data::java_pattern::compile(text);
+    const auto pattern = values::java_pattern::compile(text);
     return pattern && pattern->matches(name).value_or(false);
   };
   if (from.allowed_names && !allows(*from.allowed_names)) {

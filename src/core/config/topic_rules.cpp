@@ -164,7 +164,7 @@ std::expected<topic_rules, mistake> topic_rules::read(const broker_config& confi
   topic_rules out;
   for (const auto& [property, into] : {std::pair{name_rule, &out.names_}, std::pair{exemption_rule, &out.exempt_}}) {
     if (config.string(property).empty()) continue;
-    auto pattern = data::java_pattern::compile_for_topics(config.string(property));
+    auto pattern = values::java_pattern::compile_for_topics(config.string(property));
     if (!pattern) return refuse(property, pattern.error().message);
     *into = *std::move(pattern);
   }

@@ -76,8 +76,8 @@ class topic_rules {
 
   /// Null if there are no rules.
   std::shared_ptr<const broker_config> config_;
-  std::optional<data::java_pattern> names_;
-  std::optional<data::java_pattern> exempt_;
+  std::optional<values::java_pattern> names_;
+  std::optional<values::java_pattern> exempt_;
   bounds partitions_;
   bounds replication_factor_;
   std::vector<setting_rule> settings_;

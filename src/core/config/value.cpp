@@ -218,7 +218,7 @@ std::optional<std::string> to_text(const value& v) {
     std::optional<std::string> operator()(std::monostate) const { return std::nullopt; }
     std::optional<std::string> operator()(bool b) const { return b ? "true" : "false"; }
     std::optional<std::string> operator()(std::int64_t n) const { return std::to_string(n); }
-    std::optional<std::string> operator()(double d) const { return data::java_double(d); }
+    std::optional<std::string> operator()(double d) const { return values::java_double(d); }
     std::optional<std::string> operator()(const std::string& s) const { return s; }
     std::optional<std::string> operator()(const std::vector<std::string>& list) const {
       return fmt::format("{}", fmt::join(list, ","));

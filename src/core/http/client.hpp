@@ -6,9 +6,9 @@
 
 #include "core/http/message.hpp"
 #include "core/http/secure_layer.hpp"
-#include "moldau/core/result.hpp"
 #include "core/rt/task.hpp"
 #include "core/rt/world.hpp"
+#include "moldau/core/result.hpp"
 
 namespace moldau::http {
 

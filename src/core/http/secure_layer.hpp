@@ -5,9 +5,9 @@
 #include <memory>
 #include <string>
 
-#include "moldau/core/result.hpp"
 #include "core/rt/task.hpp"
 #include "core/rt/world.hpp"
+#include "moldau/core/result.hpp"
 
 namespace moldau::http {
 

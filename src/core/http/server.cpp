@@ -6,11 +6,11 @@
 #include <exception>
 #include <utility>
 
-#include "core/values/json_nesting.hpp"
 #include "core/http/codec.hpp"
 #include "core/http/memory_share.hpp"
 #include "core/http/session.hpp"
 #include "core/http/stream.hpp"
+#include "core/values/json_nesting.hpp"
 
 namespace moldau::http {
 
@@ -260,7 +260,7 @@ std::optional<response> server::check_body(session& self, const request& asked, 
   // The response to a change can't be refused later.
   const bool only_reads = asked.verb == method::get || asked.verb == method::head;
   if (!only_reads && response_bytes_ > options_.max_buffered_bytes) return busy_response();
-  const data::json_shape shape = rules.is_json ? data::measure_json(asked.body) : data::json_shape();
+  const values::json_shape shape = rules.is_json ? values::measure_json(asked.body) : values::json_shape();
   if (shape.depth > options_.max_json_depth) {
     return error_response(400,
                           fmt::format("the body's JSON is nested more than {} levels deep", options_.max_json_depth));

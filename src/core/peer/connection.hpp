@@ -10,7 +10,6 @@
 #include <vector>
 
 #include "core/base/release.hpp"
-#include "moldau/core/result.hpp"
 #include "core/peer/frame_reader.hpp"
 #include "core/peer/request_frame.hpp"
 #include "core/peer/security.hpp"
@@ -21,6 +20,7 @@
 #include "core/rt/transport.hpp"
 #include "core/rt/world.hpp"
 #include "core/wire/reader.hpp"
+#include "moldau/core/result.hpp"
 
 namespace moldau::peer {
 

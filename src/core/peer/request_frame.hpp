@@ -7,10 +7,10 @@
 #include <string_view>
 #include <vector>
 
-#include "moldau/core/bytes.hpp"
-#include "moldau/core/result.hpp"
 #include "core/rt/transport.hpp"
 #include "core/wire/writer.hpp"
+#include "moldau/core/bytes.hpp"
+#include "moldau/core/result.hpp"
 
 namespace moldau::peer {
 

@@ -4,8 +4,8 @@
 #include <map>
 #include <string>
 
-#include "moldau/core/result.hpp"
 #include "core/wire/protocol/api_versions_response.hpp"
+#include "moldau/core/result.hpp"
 
 namespace moldau::peer {
 

@@ -7,7 +7,7 @@
 #include <fstream>
 #include <sstream>
 
-namespace moldau::rt_asio {
+namespace moldau::real_world {
 
 std::string cgroup::read(std::string_view file) const {
   std::string line;
@@ -61,4 +61,4 @@ std::optional<std::int64_t> memory_limit(const std::string& root) {
   return lowest < unlimited_bytes ? std::optional(lowest) : std::nullopt;
 }
 
-}  // namespace moldau::rt_asio
+}  // namespace moldau::real_world

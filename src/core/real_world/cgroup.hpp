@@ -7,7 +7,7 @@
 #include <vector>
 
 /// Reads this process's control groups, in version 1 or 2. /proc and /sys are looked for in `root`.
-namespace moldau::rt_asio {
+namespace moldau::real_world {
 
 struct cgroup {
   std::string directory;
@@ -24,4 +24,4 @@ struct cgroup {
 /// nothing if no group sets one.
 [[nodiscard]] std::optional<std::int64_t> memory_limit(const std::string& root = {});
 
-}  // namespace moldau::rt_asio
+}  // namespace moldau::real_world

@@ -7,12 +7,12 @@
 #include <thread>
 #include <utility>
 
-#include "core/rt/owning_core.hpp"
 #include "core/real_world/core_borrower.hpp"
 #include "core/real_world/mounts.hpp"
 #include "core/real_world/transport.hpp"
+#include "core/rt/owning_core.hpp"
 
-namespace moldau::rt_asio {
+namespace moldau::real_world {
 
 namespace {
 
@@ -229,4 +229,4 @@ std::optional<rt::inode_count> core_world::inodes_of(const std::string& path) {
   return read_inode_count(path);
 }
 
-}  // namespace moldau::rt_asio
+}  // namespace moldau::real_world

@@ -7,17 +7,17 @@
 #include <vector>
 
 #include "core/bytes/block_cache.hpp"
-#include "core/rt/host_disks.hpp"
-#include "core/rt/reserved_world.hpp"
-#include "core/rt/spawn.hpp"
-#include "core/rt/world.hpp"
 #include "core/real_world/disk_services.hpp"
 #include "core/real_world/poller.hpp"
 #include "core/real_world/posix_file_system.hpp"
 #include "core/real_world/timer_queue.hpp"
 #include "core/real_world/worker_pool.hpp"
+#include "core/rt/host_disks.hpp"
+#include "core/rt/reserved_world.hpp"
+#include "core/rt/spawn.hpp"
+#include "core/rt/world.hpp"
 
-namespace moldau::rt_asio {
+namespace moldau::real_world {
 
 class core_world;
 
@@ -125,4 +125,4 @@ class core_world final : public rt::world, public rt::reserved_workers, public r
   std::size_t random_left_ = 0;
 };
 
-}  // namespace moldau::rt_asio
+}  // namespace moldau::real_world

@@ -2,7 +2,7 @@
 
 #include "core/real_world/core.hpp"
 
-namespace moldau::rt_asio {
+namespace moldau::real_world {
 namespace {
 
 constexpr auto load_period = std::chrono::milliseconds(10);
@@ -51,4 +51,4 @@ void load_meter::add_sleep(rt::time_point from, rt::time_point to) {
   slept_ = {};
 }
 
-}  // namespace moldau::rt_asio
+}  // namespace moldau::real_world

@@ -5,7 +5,7 @@
 
 #include "core/rt/world.hpp"
 
-namespace moldau::rt_asio {
+namespace moldau::real_world {
 
 class core_world;
 class worker_pool;
@@ -61,4 +61,4 @@ class load_meter {
   bool is_light_ = true;
 };
 
-}  // namespace moldau::rt_asio
+}  // namespace moldau::real_world

@@ -6,7 +6,7 @@
 
 #include "core/real_world/cgroup.hpp"
 
-namespace moldau::rt_asio {
+namespace moldau::real_world {
 namespace {
 
 /// From "150000 100000", microseconds of work in each so many; nothing from "max 100000", "-1 100000" and "".
@@ -34,4 +34,4 @@ std::optional<unsigned> cpu_quota(const std::string& root) {
   return least;
 }
 
-}  // namespace moldau::rt_asio
+}  // namespace moldau::real_world

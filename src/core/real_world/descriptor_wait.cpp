@@ -6,10 +6,10 @@
 #include <mutex>
 #include <utility>
 
-#include "core/rt/owning_core.hpp"
 #include "core/real_world/system_error.hpp"
+#include "core/rt/owning_core.hpp"
 
-namespace moldau::rt_asio {
+namespace moldau::real_world {
 namespace {
 
 using wait_clock = std::chrono::steady_clock;
@@ -91,4 +91,4 @@ int await_descriptor(std::string_view path, const std::function<int()>& attempt)
   return number;
 }
 
-}  // namespace moldau::rt_asio
+}  // namespace moldau::real_world

@@ -8,7 +8,7 @@
 
 /// Lets a server's file calls wait for a descriptor instead of failing, since a failed write takes a log directory
 /// offline. Descriptors belong to the process, and so does this state. All functions are thread safe.
-namespace moldau::rt_asio {
+namespace moldau::real_world {
 
 /// From now on, calls on worker threads wait, and the shortage is reported to `log`, whose sink must outlive them.
 /// Work that keeps files open for long must check `rt::file_system::open_files` first, or the wait might never end.
@@ -22,4 +22,4 @@ void end_descriptor_waits(std::chrono::milliseconds grace);
 /// Returns its last result.
 [[nodiscard]] int await_descriptor(std::string_view path, const std::function<int()>& attempt);
 
-}  // namespace moldau::rt_asio
+}  // namespace moldau::real_world

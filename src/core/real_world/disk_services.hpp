@@ -8,7 +8,7 @@
 #include "core/real_world/file_call_tracker.hpp"
 #include "core/real_world/worker_pool.hpp"
 
-namespace moldau::rt_asio {
+namespace moldau::real_world {
 
 /// The state behind `rt::host_disks`, which the cores of a host share. Thread safe.
 class disk_services {
@@ -39,4 +39,4 @@ class disk_services {
   std::deque<worker_pool> groups_;
 };
 
-}  // namespace moldau::rt_asio
+}  // namespace moldau::real_world

@@ -5,7 +5,7 @@
 #include <string>
 #include <thread>
 
-namespace moldau::rt_asio {
+namespace moldau::real_world {
 
 file_call_tracker::call::call(file_call_tracker* tracker, std::string_view operation, std::string_view path)
     : operation_(operation), path_(path) {
@@ -38,4 +38,4 @@ std::vector<rt::pending_file_call> file_call_tracker::pending() {
   return out;
 }
 
-}  // namespace moldau::rt_asio
+}  // namespace moldau::real_world

@@ -9,7 +9,7 @@
 
 #include "core/rt/host_disks.hpp"
 
-namespace moldau::rt_asio {
+namespace moldau::real_world {
 
 /// Lists the file calls of a host that are in progress. Thread safe.
 class file_call_tracker {
@@ -48,4 +48,4 @@ class file_call_tracker {
   std::array<stripe, stripe_count> stripes_;
 };
 
-}  // namespace moldau::rt_asio
+}  // namespace moldau::real_world

@@ -15,7 +15,7 @@
 #include "core/real_world/core.hpp"
 #include "core/real_world/cpu_quota.hpp"
 
-namespace moldau::rt_asio {
+namespace moldau::real_world {
 namespace {
 
 unsigned usable_cpus() {
@@ -168,4 +168,4 @@ void host::on_signal(const std::vector<int>& signals, std::function<void(int)> w
   state_->signals.emplace(signals, core(0), std::move(what));
 }
 
-}  // namespace moldau::rt_asio
+}  // namespace moldau::real_world

@@ -7,14 +7,14 @@
 #include "core/base/log.hpp"
 #include "core/rt/world.hpp"
 
-namespace moldau::rt_asio {
+namespace moldau::real_world {
 
 /// The real world: one single-threaded event loop a core, with the operating system's clock, files and sockets.
 ///
 /// Made, then given its first work with `core(i).post(...)`, then `run`. What runs on a core may use that core's world
 /// as `rt::world` says. The host must outlive everything that holds one of its worlds, timers or connections.
 ///
-///     rt_asio::host host({.cores = 2, .log = &sink});
+///     real_world::host host({.cores = 2, .log = &sink});
 ///     host.on_signal({SIGTERM, SIGINT}, [&](int) { begin_shutdown(host); });
 ///     host.core(0).post([&] { rt::spawn(serve(host.core(0))); });
 ///     host.run();
@@ -58,4 +58,4 @@ class host {
   std::unique_ptr<state> state_;
 };
 
-}  // namespace moldau::rt_asio
+}  // namespace moldau::real_world

@@ -14,7 +14,7 @@
 #include "core/real_world/descriptor_wait.hpp"
 #include "core/real_world/system_error.hpp"
 
-namespace moldau::rt_asio {
+namespace moldau::real_world {
 
 namespace {
 
@@ -196,4 +196,4 @@ result<std::unique_ptr<rt::listener>> listen_at(core_world& home, const rt::endp
       listening{.home = home, .socket = new socket_state(home, std::move(fd), address), .name = name}));
 }
 
-}  // namespace moldau::rt_asio
+}  // namespace moldau::real_world

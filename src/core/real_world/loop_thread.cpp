@@ -8,7 +8,7 @@
 
 #include "core/real_world/host.hpp"
 
-namespace moldau::rt_asio {
+namespace moldau::real_world {
 namespace {
 
 /// What the thread needs lives until it has ended, even if its owner goes on that very thread.
@@ -69,4 +69,4 @@ std::unique_ptr<rt::loop_thread> start_loop_thread(loop_thread_options chosen) {
   return std::make_unique<thread_of_its_own>(std::move(chosen));
 }
 
-}  // namespace moldau::rt_asio
+}  // namespace moldau::real_world

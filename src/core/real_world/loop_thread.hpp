@@ -5,7 +5,7 @@
 #include "core/base/log.hpp"
 #include "core/rt/loop_thread.hpp"
 
-namespace moldau::rt_asio {
+namespace moldau::real_world {
 
 struct loop_thread_options {
   /// For blocking calls.
@@ -17,4 +17,4 @@ struct loop_thread_options {
 /// A host of one core on a thread of its own, which has begun.
 [[nodiscard]] std::unique_ptr<rt::loop_thread> start_loop_thread(loop_thread_options chosen);
 
-}  // namespace moldau::rt_asio
+}  // namespace moldau::real_world

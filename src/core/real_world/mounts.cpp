@@ -15,7 +15,7 @@
 #include "core/real_world/quotas.hpp"
 #include "core/real_world/unique_fd.hpp"
 
-namespace moldau::rt_asio {
+namespace moldau::real_world {
 namespace {
 
 std::vector<std::string_view> split_mount_text(std::string_view text, char separator) {
@@ -117,4 +117,4 @@ std::optional<rt::inode_count> read_inode_count(const std::string& path) {
   return rt::inode_count{.total = inodes.total, .free = inodes.free};
 }
 
-}  // namespace moldau::rt_asio
+}  // namespace moldau::real_world

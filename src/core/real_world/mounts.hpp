@@ -8,7 +8,7 @@
 #include "core/rt/host_disks.hpp"
 
 /// Reads the kernel's facts about the file system that a path lies on.
-namespace moldau::rt_asio {
+namespace moldau::real_world {
 
 /// A line of /proc/self/mountinfo.
 struct mount_entry {
@@ -32,4 +32,4 @@ struct mount_entry {
 /// The write requests that the block device "major:minor" has completed. Nothing if there is no such device.
 [[nodiscard]] std::optional<std::uint64_t> read_device_writes(const std::string& device);
 
-}  // namespace moldau::rt_asio
+}  // namespace moldau::real_world

@@ -15,7 +15,7 @@
 
 #include "core/base/assert.hpp"
 
-namespace moldau::rt_asio {
+namespace moldau::real_world {
 namespace {
 
 constexpr std::uint32_t socket_events = EPOLLIN | EPOLLOUT | EPOLLRDHUP | EPOLLPRI;
@@ -120,4 +120,4 @@ void poller::dispatch(const event& one) {
   if (used.generation == generation_of(one.of)) used.to->on_ready(one.events);
 }
 
-}  // namespace moldau::rt_asio
+}  // namespace moldau::real_world

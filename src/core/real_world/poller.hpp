@@ -3,10 +3,10 @@
 #include <cstdint>
 #include <vector>
 
-#include "core/rt/world.hpp"
 #include "core/real_world/unique_fd.hpp"
+#include "core/rt/world.hpp"
 
-namespace moldau::rt_asio {
+namespace moldau::real_world {
 
 /// One core's edge-triggered epoll set, with a timer and a way to interrupt a wait.
 ///
@@ -61,4 +61,4 @@ class poller {
   std::vector<std::uint32_t> free_slots_;
 };
 
-}  // namespace moldau::rt_asio
+}  // namespace moldau::real_world

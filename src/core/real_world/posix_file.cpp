@@ -19,7 +19,7 @@
 #include "core/real_world/file_call_tracker.hpp"
 #include "core/real_world/system_error.hpp"
 
-namespace moldau::rt_asio {
+namespace moldau::real_world {
 namespace {
 
 std::uint64_t page_bytes() {
@@ -280,4 +280,4 @@ void posix_file::evict(std::uint64_t position, std::uint64_t size) {
   ::posix_fadvise(fd_.get(), static_cast<off_t>(position), static_cast<off_t>(size), POSIX_FADV_DONTNEED);
 }
 
-}  // namespace moldau::rt_asio
+}  // namespace moldau::real_world

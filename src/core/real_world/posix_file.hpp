@@ -5,14 +5,14 @@
 #include <optional>
 #include <string>
 
+#include "core/real_world/unique_fd.hpp"
 #include "core/rt/cache_hints.hpp"
 #include "core/rt/direct_writes.hpp"
 #include "core/rt/failure_latch.hpp"
 #include "core/rt/file.hpp"
 #include "core/rt/file_system_sync.hpp"
-#include "core/real_world/unique_fd.hpp"
 
-namespace moldau::rt_asio {
+namespace moldau::real_world {
 
 class file_call_tracker;
 
@@ -74,4 +74,4 @@ class posix_file final : public rt::file,
   rt::failure_latch failures_;
 };
 
-}  // namespace moldau::rt_asio
+}  // namespace moldau::real_world

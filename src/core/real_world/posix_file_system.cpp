@@ -19,7 +19,7 @@
 #include "core/real_world/quotas.hpp"
 #include "core/real_world/system_error.hpp"
 
-namespace moldau::rt_asio {
+namespace moldau::real_world {
 namespace {
 
 int flags_of(rt::open_mode mode) {
@@ -203,4 +203,4 @@ rt::file_system::open_file_count posix_file_system::open_files() {
   return {.max = limit.rlim_cur, .left = next ? limit.rlim_cur - static_cast<rlim_t>(next.get()) : 0};
 }
 
-}  // namespace moldau::rt_asio
+}  // namespace moldau::real_world

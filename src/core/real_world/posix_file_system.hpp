@@ -5,7 +5,7 @@
 
 #include "core/rt/file.hpp"
 
-namespace moldau::rt_asio {
+namespace moldau::real_world {
 
 class file_call_tracker;
 
@@ -33,4 +33,4 @@ class posix_file_system final : public rt::file_system {
   std::shared_ptr<file_call_tracker> tracker_;
 };
 
-}  // namespace moldau::rt_asio
+}  // namespace moldau::real_world

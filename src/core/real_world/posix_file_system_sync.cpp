@@ -19,7 +19,7 @@
 #include "core/real_world/mounts.hpp"
 #include "core/real_world/posix_file.hpp"
 
-namespace moldau::rt_asio {
+namespace moldau::real_world {
 namespace {
 
 /// Fewer folders are quickly synced one by one, which doesn't wait for other programs' files.
@@ -97,4 +97,4 @@ result<void> posix_file::check_earlier_writes() {
   });
 }
 
-}  // namespace moldau::rt_asio
+}  // namespace moldau::real_world

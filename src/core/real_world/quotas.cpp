@@ -16,7 +16,7 @@
 #include "core/real_world/mounts.hpp"
 #include "core/real_world/unique_fd.hpp"
 
-namespace moldau::rt_asio {
+namespace moldau::real_world {
 namespace {
 
 /// The kernel counts limits in these, and usage in bytes.
@@ -105,4 +105,4 @@ std::string describe_quotas(const std::vector<disk_quota>& quotas) {
   return out;
 }
 
-}  // namespace moldau::rt_asio
+}  // namespace moldau::real_world

@@ -7,7 +7,7 @@
 #include <vector>
 
 /// The user and group quotas of a file system. `statvfs` includes only project quotas.
-namespace moldau::rt_asio {
+namespace moldau::real_world {
 
 /// An amount of bytes or of inodes.
 struct capacity {
@@ -46,4 +46,4 @@ struct disk_quota {
 /// Such as "user 1000 has a disk quota of 64 MiB and 500 inodes". Empty without quotas.
 [[nodiscard]] std::string describe_quotas(const std::vector<disk_quota>& quotas);
 
-}  // namespace moldau::rt_asio
+}  // namespace moldau::real_world

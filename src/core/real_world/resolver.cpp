@@ -15,7 +15,7 @@
 
 #include "core/rt/completion.hpp"
 
-namespace moldau::rt_asio {
+namespace moldau::real_world {
 namespace {
 
 std::unexpected<error> lookup_error(const std::string& host, std::string_view why) {
@@ -108,4 +108,4 @@ rt::task<resolver::addresses> resolver::resolve(std::string host, rt::time_point
   co_return co_await done;
 }
 
-}  // namespace moldau::rt_asio
+}  // namespace moldau::real_world

@@ -5,11 +5,11 @@
 #include <string>
 #include <vector>
 
-#include "moldau/core/result.hpp"
 #include "core/rt/task.hpp"
 #include "core/rt/world.hpp"
+#include "moldau/core/result.hpp"
 
-namespace moldau::rt_asio {
+namespace moldau::real_world {
 
 /// Name look-ups for one core.
 ///
@@ -39,4 +39,4 @@ class resolver {
   std::shared_ptr<state> state_;
 };
 
-}  // namespace moldau::rt_asio
+}  // namespace moldau::real_world

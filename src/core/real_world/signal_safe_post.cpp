@@ -13,7 +13,7 @@
 #include "core/real_world/socket.hpp"
 #include "core/real_world/unique_fd.hpp"
 
-namespace moldau::rt_asio {
+namespace moldau::real_world {
 namespace {
 
 /// Ends when the sending socket is closed, or with the core.
@@ -42,4 +42,4 @@ std::move_only_function<void() const> make_signal_safe_post(rt::world& world, rt
   };
 }
 
-}  // namespace moldau::rt_asio
+}  // namespace moldau::real_world

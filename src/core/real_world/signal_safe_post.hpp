@@ -4,7 +4,7 @@
 
 #include "core/rt/world.hpp"
 
-namespace moldau::rt_asio {
+namespace moldau::real_world {
 
 /// Returns a function that makes `world`, a core of a `host`, run `work` soon. Unlike `post` it takes no lock and no
 /// memory, so a signal handler may call it. Several calls may cause one run. It may outlive the host.
@@ -12,4 +12,4 @@ namespace moldau::rt_asio {
 /// The function is empty if the process has no file descriptors left.
 [[nodiscard]] std::move_only_function<void() const> make_signal_safe_post(rt::world& world, rt::work work);
 
-}  // namespace moldau::rt_asio
+}  // namespace moldau::real_world

@@ -19,7 +19,7 @@
 #include "core/real_world/posix_file.hpp"
 #include "core/real_world/system_error.hpp"
 
-namespace moldau::rt_asio {
+namespace moldau::real_world {
 
 namespace asio = boost::asio;
 
@@ -345,4 +345,4 @@ void socket_state::wait_writable(rt::completion<int>& done) {
   request_event();
 }
 
-}  // namespace moldau::rt_asio
+}  // namespace moldau::real_world

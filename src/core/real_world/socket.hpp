@@ -5,11 +5,11 @@
 #include <boost/smart_ptr/intrusive_ref_counter.hpp>
 #include <vector>
 
-#include "core/rt/transport.hpp"
 #include "core/real_world/poller.hpp"
 #include "core/real_world/unique_fd.hpp"
+#include "core/rt/transport.hpp"
 
-namespace moldau::rt_asio {
+namespace moldau::real_world {
 
 class core_world;
 
@@ -136,4 +136,4 @@ class tcp_connection final : public rt::connection {
   socket_ptr socket_;
 };
 
-}  // namespace moldau::rt_asio
+}  // namespace moldau::real_world

@@ -7,11 +7,11 @@
 #include <string>
 #include <system_error>
 
-#include "core/rt/file.hpp"
 #include "core/real_world/mounts.hpp"
 #include "core/real_world/quotas.hpp"
+#include "core/rt/file.hpp"
 
-namespace moldau::rt_asio {
+namespace moldau::real_world {
 namespace {
 
 std::string sentence(std::string_view doing, std::string_view what, int number) {
@@ -62,4 +62,4 @@ std::unexpected<error> socket_error(std::string_view doing, std::string_view pee
   return fail(errc::network_exception, sentence(doing, peer, number));
 }
 
-}  // namespace moldau::rt_asio
+}  // namespace moldau::real_world

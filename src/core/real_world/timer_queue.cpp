@@ -4,7 +4,7 @@
 
 #include "core/bytes/block_pool.hpp"
 
-namespace moldau::rt_asio {
+namespace moldau::real_world {
 
 /// The handle that `add` returns; it knows its place in the heap, so cancelling takes no search.
 class timer_queue::entry final : public rt::timer, public bytes::pooled {
@@ -100,4 +100,4 @@ void timer_queue::sift_down(std::size_t index, const slot& what) {
   put(index, what);
 }
 
-}  // namespace moldau::rt_asio
+}  // namespace moldau::real_world

@@ -7,7 +7,7 @@
 
 #include "core/rt/world.hpp"
 
-namespace moldau::rt_asio {
+namespace moldau::real_world {
 
 /// The timers of one core, as a heap by time; timers of the same time fire in the order in which they were set.
 ///
@@ -51,4 +51,4 @@ class timer_queue {
   std::uint64_t next_sequence_ = 0;
 };
 
-}  // namespace moldau::rt_asio
+}  // namespace moldau::real_world

@@ -14,7 +14,7 @@
 #include "core/real_world/socket.hpp"
 #include "core/real_world/system_error.hpp"
 
-namespace moldau::rt_asio {
+namespace moldau::real_world {
 
 namespace asio = boost::asio;
 
@@ -125,4 +125,4 @@ std::unique_ptr<rt::transport> make_transport(core_world& home) {
   return std::make_unique<tcp_transport>(home);
 }
 
-}  // namespace moldau::rt_asio
+}  // namespace moldau::real_world

@@ -4,11 +4,11 @@
 
 #include "core/rt/transport.hpp"
 
-namespace moldau::rt_asio {
+namespace moldau::real_world {
 
 class core_world;
 
 /// TCP for one core. The core must outlive it.
 [[nodiscard]] std::unique_ptr<rt::transport> make_transport(core_world& home);
 
-}  // namespace moldau::rt_asio
+}  // namespace moldau::real_world

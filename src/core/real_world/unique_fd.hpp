@@ -4,7 +4,7 @@
 
 #include <utility>
 
-namespace moldau::rt_asio {
+namespace moldau::real_world {
 
 /// Owns a file descriptor; -1 is none.
 class unique_fd {
@@ -29,4 +29,4 @@ class unique_fd {
   int fd_ = -1;
 };
 
-}  // namespace moldau::rt_asio
+}  // namespace moldau::real_world

@@ -13,7 +13,7 @@
 #include "core/base/assert.hpp"
 #include "core/real_world/core_borrower.hpp"
 
-namespace moldau::rt_asio {
+namespace moldau::real_world {
 namespace {
 
 /// Set while this thread is a worker of that pool which has finished a job, and hasn't been promised its next one.
@@ -126,4 +126,4 @@ void worker_pool::loop() {
   }
 }
 
-}  // namespace moldau::rt_asio
+}  // namespace moldau::real_world

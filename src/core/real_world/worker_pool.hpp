@@ -8,7 +8,7 @@
 #include "core/rt/host_disks.hpp"
 #include "core/rt/world.hpp"
 
-namespace moldau::rt_asio {
+namespace moldau::real_world {
 
 /// Threads for calls that block. A thread starts when there is work and no thread is idle, up to a bound, and stays
 /// until `stop`. The thread that fell idle last is woken first, since its caches are warm. Thread safe.
@@ -52,4 +52,4 @@ class worker_pool final : public rt::worker_group {
   bool stopping_ = false;
 };
 
-}  // namespace moldau::rt_asio
+}  // namespace moldau::real_world

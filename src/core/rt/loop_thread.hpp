@@ -5,7 +5,7 @@
 namespace moldau::rt {
 
 /// A thread of a library's own, and the world that it runs: what a client, or a cluster in memory, lives on when it was
-/// given no other. `rt_asio` has the real one.
+/// given no other. `real_world` has the real one.
 class loop_thread {
  public:
   /// Ends the thread; what still waits on it is dropped. May be called on the thread itself.

@@ -7,9 +7,9 @@
 
 #include "core/base/assert.hpp"
 #include "core/bytes/block_pool.hpp"
-#include "moldau/core/export.hpp"
 #include "core/rt/completion.hpp"
 #include "core/rt/task.hpp"
+#include "moldau/core/export.hpp"
 
 namespace moldau::rt {
 

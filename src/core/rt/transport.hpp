@@ -9,11 +9,11 @@
 #include <variant>
 #include <vector>
 
-#include "moldau/core/bytes.hpp"
-#include "moldau/core/result.hpp"
 #include "core/rt/completion.hpp"
 #include "core/rt/file.hpp"
 #include "core/rt/task.hpp"
+#include "moldau/core/bytes.hpp"
+#include "moldau/core/result.hpp"
 
 namespace moldau::rt {
 

@@ -36,7 +36,7 @@ class timer {
 /// queue, the host's other cores, worker threads, files and sockets.
 ///
 /// A host owns one world a core. All calls are made on the world's own core, but for `post`, which any thread may call.
-/// The real one is `rt_asio`, the simulated one `testing/sim`; code that takes a world can't tell which it has.
+/// The real one is `real_world`, the simulated one `testing/sim`; code that takes a world can't tell which it has.
 class world {
  public:
   virtual ~world() = default;

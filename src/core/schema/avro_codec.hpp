@@ -4,11 +4,11 @@
 #include <string>
 #include <vector>
 
+#include "core/schema/avro_types.hpp"
+#include "core/schema/limits.hpp"
 #include "moldau/connect/value.hpp"
 #include "moldau/core/bytes.hpp"
 #include "moldau/core/result.hpp"
-#include "core/schema/avro_types.hpp"
-#include "core/schema/limits.hpp"
 
 /// Avro's binary encoding, and its rules of resolution. Errors of data are `malformed`.
 namespace moldau::schema::avro {

@@ -4,10 +4,10 @@
 #include <cstring>
 #include <utility>
 
+#include "core/schema/avro_codec.hpp"
 #include "moldau/connect/decimal.hpp"
 #include "moldau/connect/utf8.hpp"
 #include "moldau/schema/framing.hpp"
-#include "core/schema/avro_codec.hpp"
 
 namespace moldau::schema::avro {
 

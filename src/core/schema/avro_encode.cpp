@@ -5,13 +5,13 @@
 #include <limits>
 #include <utility>
 
+#include "core/schema/avro_codec.hpp"
+#include "core/schema/definitions.hpp"
 #include "core/values/base64.hpp"
 #include "core/values/java_text.hpp"
 #include "moldau/connect/decimal.hpp"
 #include "moldau/connect/utf8.hpp"
 #include "moldau/schema/framing.hpp"
-#include "core/schema/avro_codec.hpp"
-#include "core/schema/definitions.hpp"
 
 namespace moldau::schema::avro {
 
@@ -214,7 +214,7 @@ class encoder {
       return from.number();
     }
     if (is_whole(from)) return from.number();
-    if (from.kind() == value_kind::decimal) return connect::detail::parse<double>(data::java_decimal(from));
+    if (from.kind() == value_kind::decimal) return connect::detail::parse<double>(values::java_decimal(from));
     if (from.text() == "NaN") return std::numeric_limits<double>::quiet_NaN();
     if (from.text() == "Infinity") return std::numeric_limits<double>::infinity();
     if (from.text() == "-Infinity") return -std::numeric_limits<double>::infinity();
@@ -255,7 +255,7 @@ class encoder {
     if (as.scale && !(is_text && is_latin1)) return write_decimal(as, from);
     if (!is_text || options_.from == notation::native) return mismatch(as, from);
     const bool is_base64 = options_.from == notation::json;
-    const auto bytes = is_base64 ? data::from_base64(from.text()) : from_latin1(from.text());
+    const auto bytes = is_base64 ? values::from_base64(from.text()) : from_latin1(from.text());
     if (!bytes) return invalid_data(is_base64 ? "bytes must be base64" : "bytes must be characters up to U+00FF");
     // Stored schemas have defaults that fail these checks.
     if (as.scale && options_.from == notation::avro_json) {
@@ -276,7 +276,7 @@ class encoder {
       // Scaling takes time in the square of the digits.
       const auto digits = static_cast<std::size_t>(std::abs(*as.scale));
       budget_.spend(digits + (digits * digits / 64));
-      auto scaled = connect::parse_decimal(data::java_text(from), as.scale);
+      auto scaled = connect::parse_decimal(values::java_text(from), as.scale);
       if (!scaled) return invalid_data(fmt::format("the value isn't a number with at most {} decimals", *as.scale));
       number = *std::move(scaled);
     }

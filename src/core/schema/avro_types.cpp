@@ -8,11 +8,11 @@
 #include <set>
 #include <utility>
 
-#include "core/values/json.hpp"
-#include "moldau/connect/decimal.hpp"
 #include "core/schema/avro_codec.hpp"
 #include "core/schema/definitions.hpp"
 #include "core/schema/limits.hpp"
+#include "core/values/json.hpp"
+#include "moldau/connect/decimal.hpp"
 
 namespace moldau::schema::avro {
 
@@ -91,7 +91,7 @@ class type_printer {
   static std::string print_alone(const type& of) {
     type_printer printer(true, true);
     printer.only_ = &of;
-    return data::to_json(printer.print(of, {}));
+    return values::to_json(printer.print(of, {}));
   }
 
   value print(const type& of, std::string_view space) {
@@ -349,14 +349,14 @@ result<std::unique_ptr<const type_tree>> type_tree::parse(std::string_view text,
 }
 
 std::string type_tree::print(bool normalize) const {
-  return data::to_json(type_printer(normalize, false).print(*root_, {}));
+  return values::to_json(type_printer(normalize, false).print(*root_, {}));
 }
 
 result<std::string> type_tree::print_resolved(bool normalize) const {
   type_printer printer(normalize, true);
   const value json = printer.print(*root_, {});
   if (printer.is_too_deep()) return invalid_schema("the schema is nested too deeply with its references");
-  return data::to_json(json);
+  return values::to_json(json);
 }
 
 result<void> type_tree::check_defaults() const {

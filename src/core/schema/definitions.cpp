@@ -6,9 +6,9 @@
 #include <set>
 #include <utility>
 
+#include "core/schema/limits.hpp"
 #include "core/values/json.hpp"
 #include "core/values/percent_encoding.hpp"
-#include "core/schema/limits.hpp"
 
 namespace moldau::schema {
 
@@ -103,7 +103,7 @@ void add_definition(json_members& to, const definition& schema) {
 std::string definition_json(const definition& schema) {
   json_members members;
   add_definition(members, schema);
-  return data::to_json(value::map(members));
+  return values::to_json(value::map(members));
 }
 
 bool has_content(const value& json) {
@@ -132,7 +132,7 @@ value with_sorted_members(const value& json) {
 }
 
 std::string percent_encoded(std::string_view text) {
-  return data::percent_encode(text, "-._");
+  return values::percent_encode(text, "-._");
 }
 
 std::string scrubbed_name(std::string_view name) {

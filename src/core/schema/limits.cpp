@@ -14,7 +14,7 @@ result<void> check_schema_size(std::string_view text) {
 }
 
 std::size_t count_json_values(std::string_view text) {
-  return data::measure_json(text).values;
+  return values::measure_json(text).values;
 }
 
 std::unexpected<error> too_many_full_names() {
@@ -24,10 +24,10 @@ std::unexpected<error> too_many_full_names() {
 
 result<connect::value> parse_schema_json(std::string_view text) {
   MOLDAU_TRY(check_schema_size(text));
-  if (data::measure_json(text).depth > schema_depth_max) {
+  if (values::measure_json(text).depth > schema_depth_max) {
     return invalid_schema(fmt::format("the schema is nested more than {} levels deep", schema_depth_max));
   }
-  auto parsed = data::parse_json(text);
+  auto parsed = values::parse_json(text);
   if (!parsed) return invalid_schema(std::move(parsed.error().message));
   return parsed;
 }

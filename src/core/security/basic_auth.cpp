@@ -5,7 +5,7 @@
 namespace moldau::security {
 
 http::name_value basic_authorization(std::string_view name_and_password) {
-  return {"Authorization", "Basic " + data::to_base64(as_bytes(name_and_password))};
+  return {"Authorization", "Basic " + values::to_base64(as_bytes(name_and_password))};
 }
 
 }  // namespace moldau::security

@@ -10,11 +10,11 @@
 #include <set>
 #include <utility>
 
-#include "core/values/base64.hpp"
 #include "core/rt/event.hpp"
 #include "core/security/login_throttle.hpp"
 #include "core/security/password_hash.hpp"
 #include "core/security/sasl/scram_keys.hpp"
+#include "core/values/base64.hpp"
 
 namespace moldau::security {
 namespace {
@@ -27,7 +27,7 @@ std::string basic_credentials(const http::request& request) {
   if (!std::ranges::equal(header.substr(0, scheme.size()), scheme, {}, lower)) return {};
   header.remove_prefix(scheme.size());
   while (header.starts_with(' ')) header.remove_prefix(1);
-  std::string given = data::from_base64(header).value_or("");
+  std::string given = values::from_base64(header).value_or("");
   return given.contains(':') ? given : std::string();
 }
 

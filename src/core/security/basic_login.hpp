@@ -5,9 +5,9 @@
 #include <string_view>
 
 #include "core/http/login.hpp"
-#include "moldau/core/result.hpp"
 #include "core/rt/world.hpp"
 #include "core/security/basic_auth.hpp"
+#include "moldau/core/result.hpp"
 
 /// The server's side of basic authentication, shared by all HTTP ports.
 namespace moldau::security {

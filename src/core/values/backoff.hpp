@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <cstdint>
 
-namespace moldau::data {
+namespace moldau::values {
 
 /// Exponential backoff: `first_ms`, doubled `times` times, but at most `max_ms`. It never overflows. Callers add their
 /// own jitter.
@@ -19,4 +19,4 @@ namespace moldau::data {
   return last_ms == 0 ? backoff_ms(first_ms, 0, max_ms) : backoff_ms(last_ms, 1, max_ms);
 }
 
-}  // namespace moldau::data
+}  // namespace moldau::values

@@ -11,7 +11,7 @@
 
 /// Base64 with the standard alphabet (RFC 4648). Header-only, so that the installed libraries can use it without
 /// linking the rest of this folder.
-namespace moldau::data {
+namespace moldau::values {
 
 inline constexpr std::string_view base64_alphabet = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
 
@@ -56,4 +56,4 @@ inline void append_base64(std::string& to, bytes_view bytes) {
   return out;
 }
 
-}  // namespace moldau::data
+}  // namespace moldau::values

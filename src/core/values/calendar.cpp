@@ -1,7 +1,7 @@
 #include "core/values/calendar.hpp"
 
 // Years begin in March here, so that the leap day comes last. std::chrono's calendar ends at the year 32767.
-namespace moldau::data {
+namespace moldau::values {
 namespace {
 
 /// 15 October 1582.
@@ -39,4 +39,4 @@ std::int64_t to_days(std::int64_t year, std::int64_t month, std::int64_t day, ca
   return kind == calendar::gregorian || gregorian >= first_gregorian_day ? gregorian : days - julian_epoch;
 }
 
-}  // namespace moldau::data
+}  // namespace moldau::values

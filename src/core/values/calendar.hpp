@@ -3,7 +3,7 @@
 #include <cstdint>
 
 /// Converts between days since 1970 and dates, for every day that 64 bits of milliseconds can name.
-namespace moldau::data {
+namespace moldau::values {
 
 inline constexpr std::int64_t ms_per_day = 86'400'000;
 
@@ -42,4 +42,4 @@ enum class calendar : std::uint8_t {
   return static_cast<unsigned>(floor_mod(days + 4, 7));
 }
 
-}  // namespace moldau::data
+}  // namespace moldau::values

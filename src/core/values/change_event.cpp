@@ -6,7 +6,7 @@
 #include "core/values/json.hpp"
 #include "moldau/connect/connector.hpp"
 
-namespace moldau::data {
+namespace moldau::values {
 
 using connect::value;
 using connect::value_kind;
@@ -53,4 +53,4 @@ result<row_change> read_row(const connect::typed_value& from) {
   return row_change{operation, {{}, std::move(document)}};
 }
 
-}  // namespace moldau::data
+}  // namespace moldau::values

@@ -5,7 +5,7 @@
 #include "moldau/connect/transform.hpp"
 
 /// Debezium's change events, with or without a schema.
-namespace moldau::data {
+namespace moldau::values {
 
 enum class row_operation : std::uint8_t {
   /// The value is no change event, so it is the row itself.
@@ -32,4 +32,4 @@ struct row_change {
 /// Errors: `bad_data` for an unknown operation, and for an insert or update without its row.
 [[nodiscard]] result<row_change> read_row(const connect::typed_value& from);
 
-}  // namespace moldau::data
+}  // namespace moldau::values

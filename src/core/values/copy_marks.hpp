@@ -6,7 +6,7 @@
 #include "moldau/connect/value.hpp"
 
 /// The parts of a source's records from which a sink keeps its copy right.
-namespace moldau::data {
+namespace moldau::values {
 
 /// The header of a row that change data capture sends again after a migration.
 inline constexpr std::string_view resent_header = "__moldau.resent";
@@ -22,4 +22,4 @@ inline constexpr std::string_view unknown_type_parameter = "moldau.unknown.type"
   return key.is_null() && content["op"].text() == "t" && is_change_event(content);
 }
 
-}  // namespace moldau::data
+}  // namespace moldau::values

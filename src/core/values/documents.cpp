@@ -12,7 +12,7 @@
 #include "core/values/written_numbers.hpp"
 #include "moldau/connect/connector.hpp"
 
-namespace moldau::data {
+namespace moldau::values {
 
 using connect::typed_value;
 using connect::value;
@@ -101,4 +101,4 @@ result<row_change> read_readable_row(const typed_value& from) {
   return out;
 }
 
-}  // namespace moldau::data
+}  // namespace moldau::values

@@ -3,7 +3,7 @@
 #include "core/values/change_event.hpp"
 
 /// Sources such as MQTT's and MongoDB's pass a JSON document on as one text, or as bytes.
-namespace moldau::data {
+namespace moldau::values {
 
 /// The JSON object in such a value. Any other value stays.
 [[nodiscard]] connect::typed_value open_document(const connect::typed_value& from);
@@ -14,4 +14,4 @@ namespace moldau::data {
 /// As `read_row`, with the row as `to_readable` gives it. It also opens documents, and MongoDB's own change events.
 [[nodiscard]] result<row_change> read_readable_row(const connect::typed_value& from);
 
-}  // namespace moldau::data
+}  // namespace moldau::values

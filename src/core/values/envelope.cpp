@@ -6,7 +6,7 @@
 #include "core/values/quick_json_reader.hpp"
 #include "core/values/typed_json.hpp"
 
-namespace moldau::data {
+namespace moldau::values {
 
 using connect::typed_value;
 using connect::value;
@@ -63,4 +63,4 @@ result<connect::schema> envelope_reader::schema_of(const value& json) {
   return type;
 }
 
-}  // namespace moldau::data
+}  // namespace moldau::values

@@ -11,7 +11,7 @@
 #include "moldau/connect/transform.hpp"
 
 /// Connect's JSON envelope: `{"schema": ..., "payload": ...}`. Errors are `bad_data`.
-namespace moldau::data {
+namespace moldau::values {
 
 /// Whether parsed JSON has just these two members, and its schema is null or names one of Connect's types.
 [[nodiscard]] bool is_envelope(const connect::value& json);
@@ -48,4 +48,4 @@ class envelope_reader {
   quick_typed_json quick_;
 };
 
-}  // namespace moldau::data
+}  // namespace moldau::values

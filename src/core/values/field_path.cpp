@@ -5,7 +5,7 @@
 
 #include "moldau/connect/config.hpp"
 
-namespace moldau::data {
+namespace moldau::values {
 
 using connect::value;
 
@@ -96,4 +96,4 @@ connect::schema find_field_type(const connect::schema& in, std::string_view path
   return inner || index ? inner : child;
 }
 
-}  // namespace moldau::data
+}  // namespace moldau::values

@@ -8,7 +8,7 @@
 #include "moldau/core/result.hpp"
 
 /// Paths to nested fields, such as `customer.address.city`. Backticks enclose a name with dots (KIP-821).
-namespace moldau::data {
+namespace moldau::values {
 
 /// Removes the first name and its dot from `path`, and returns the name. An unpaired backtick is part of the name.
 [[nodiscard]] std::string take_field_name(std::string_view& path);
@@ -39,4 +39,4 @@ template <typename Node, typename Child>
 /// The schema of the field at a path; none if the field is missing or `in` is none.
 [[nodiscard]] connect::schema find_field_type(const connect::schema& in, std::string_view path);
 
-}  // namespace moldau::data
+}  // namespace moldau::values

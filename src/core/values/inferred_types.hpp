@@ -6,7 +6,7 @@
 
 /// A column of Iceberg, Parquet or Avro can't change its type, and in a document 5 may be followed by 4.5. So with
 /// `moldau.typed.values` a whole number gets a column of doubles, unless its type is declared or it is an id.
-namespace moldau::data {
+namespace moldau::values {
 
 /// A parameter of a row's schema that was inferred from one document.
 inline constexpr std::string_view inferred_schema_parameter = "moldau.inferred";
@@ -38,4 +38,4 @@ inline constexpr std::string_view inferred_schema_parameter = "moldau.inferred";
   return std::string_view("_-. ").contains(before) || (name[name.size() - 2] == 'I' && (before < 'A' || before > 'Z'));
 }
 
-}  // namespace moldau::data
+}  // namespace moldau::values

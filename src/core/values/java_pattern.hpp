@@ -6,7 +6,7 @@
 
 #include "moldau/core/result.hpp"
 
-namespace moldau::data {
+namespace moldau::values {
 
 /// A regular expression in the syntax of `java.util.regex.Pattern`, run by PCRE2.
 ///
@@ -14,7 +14,7 @@ namespace moldau::data {
 /// varying length). Unlike in Java, `[[:alpha:]]` is the POSIX class. A match has limits on steps and memory, so no
 /// pattern can stall its caller. Immutable: copies are cheap, and any thread may use one.
 ///
-///     MOLDAU_TRY_ASSIGN(const auto pattern, data::java_pattern::compile("(?i)shop-(?<table>.*)"));
+///     MOLDAU_TRY_ASSIGN(const auto pattern, values::java_pattern::compile("(?i)shop-(?<table>.*)"));
 ///     MOLDAU_TRY_ASSIGN(const bool is_shop, pattern.matches("Shop-orders"));
 class java_pattern {
  public:
@@ -49,4 +49,4 @@ class java_pattern {
 /// Returns why `pattern` doesn't compile, or an empty string. Fits `config_key::check`.
 [[nodiscard]] std::string check_java_pattern(std::string_view pattern);
 
-}  // namespace moldau::data
+}  // namespace moldau::values

@@ -13,7 +13,7 @@
 #include "core/values/written_numbers.hpp"
 #include "moldau/connect/decimal.hpp"
 
-namespace moldau::data {
+namespace moldau::values {
 namespace {
 
 using connect::value;
@@ -148,4 +148,4 @@ std::string java_text(const value& from) {
   return out;
 }
 
-}  // namespace moldau::data
+}  // namespace moldau::values

@@ -5,7 +5,7 @@
 #include "moldau/connect/value.hpp"
 
 /// Prints values as Java does. This text ends up in users' topics, files and databases.
-namespace moldau::data {
+namespace moldau::values {
 
 /// `Double.toString` and `Float.toString`: "1.5", "1.0E10", "NaN".
 [[nodiscard]] std::string java_double(double number);
@@ -19,4 +19,4 @@ namespace moldau::data {
 void append_java_text(std::string& to, const connect::value& from);
 [[nodiscard]] std::string java_text(const connect::value& from);
 
-}  // namespace moldau::data
+}  // namespace moldau::values

@@ -9,7 +9,7 @@
 #include "moldau/core/result.hpp"
 
 /// Reads and writes Connect's values as JSON. No number is rounded or wrapped on the way. Errors are `bad_data`.
-namespace moldau::data {
+namespace moldau::values {
 
 /// The deepest nesting that is read or written; the same as in Kafka's JSON library.
 inline constexpr int json_depth_max = 1000;
@@ -54,4 +54,4 @@ void append_json_string(std::string& to, std::string_view text);
 /// The number of bytes at the front of `text` that need no escape in a JSON string.
 [[nodiscard]] std::size_t plain_json_length(std::string_view text);
 
-}  // namespace moldau::data
+}  // namespace moldau::values

@@ -5,7 +5,7 @@
 
 #include "moldau/connect/utf8.hpp"
 
-namespace moldau::data {
+namespace moldau::values {
 namespace {
 
 constexpr std::string_view short_escape_letters = "\"\\/bfnrt";
@@ -108,4 +108,4 @@ std::string_view json_cursor::take_value(std::size_t depth_max) {
   }
 }
 
-}  // namespace moldau::data
+}  // namespace moldau::values

@@ -9,7 +9,7 @@
 #include <string>
 #include <string_view>
 
-namespace moldau::data {
+namespace moldau::values {
 
 struct json_number {
   std::string_view text = {};
@@ -146,4 +146,4 @@ class json_cursor {
   const char* end_;
 };
 
-}  // namespace moldau::data
+}  // namespace moldau::values

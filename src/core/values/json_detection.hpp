@@ -8,7 +8,7 @@
 #include "core/values/envelope.hpp"
 #include "core/values/quick_json_reader.hpp"
 
-namespace moldau::data {
+namespace moldau::values {
 
 struct detected_json {
   /// Nothing if the text isn't JSON; `syntax_error` then says why.
@@ -42,4 +42,4 @@ struct detected_json {
   return detected_json{.content = std::move(opened), .is_envelope = true};
 }
 
-}  // namespace moldau::data
+}  // namespace moldau::values

@@ -5,7 +5,7 @@
 #include <string_view>
 
 /// Finds the strings and brackets of JSON that may be invalid or incomplete, in linear time and without memory.
-namespace moldau::data {
+namespace moldau::values {
 
 class json_nesting {
  public:
@@ -60,4 +60,4 @@ struct json_shape {
   return out;
 }
 
-}  // namespace moldau::data
+}  // namespace moldau::values

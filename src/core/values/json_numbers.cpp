@@ -12,7 +12,7 @@
 #include "moldau/connect/connector.hpp"
 #include "moldau/connect/decimal.hpp"
 
-namespace moldau::data {
+namespace moldau::values {
 namespace {
 
 using connect::value;
@@ -75,4 +75,4 @@ result<value> json_number_rules::convert(double nearest, std::string_view text) 
   return exact_decimal(text, keeps_notation);
 }
 
-}  // namespace moldau::data
+}  // namespace moldau::values

@@ -4,7 +4,7 @@
 
 #include "core/values/json.hpp"
 
-namespace moldau::data {
+namespace moldau::values {
 
 /// Turns JSON's numbers into values without losing a digit. Errors are `bad_data`.
 struct json_number_rules {
@@ -18,4 +18,4 @@ struct json_number_rules {
   [[nodiscard]] result<connect::value> convert(double nearest, std::string_view text) const;
 };
 
-}  // namespace moldau::data
+}  // namespace moldau::values

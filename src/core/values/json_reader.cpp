@@ -9,7 +9,7 @@
 #include "core/values/written_numbers.hpp"
 #include "moldau/connect/connector.hpp"
 
-namespace moldau::data {
+namespace moldau::values {
 namespace {
 
 using connect::value;
@@ -124,4 +124,4 @@ result<value> parse_record_json(std::string_view text) {
   return quick_json_reader({.keeps_notation = true}).parse(text);
 }
 
-}  // namespace moldau::data
+}  // namespace moldau::values

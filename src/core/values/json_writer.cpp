@@ -14,7 +14,7 @@
 #include "moldau/connect/decimal.hpp"
 #include "moldau/connect/utf8.hpp"
 
-namespace moldau::data {
+namespace moldau::values {
 namespace {
 
 using connect::value;
@@ -215,4 +215,4 @@ std::string to_json(const value& from) {
   return out;
 }
 
-}  // namespace moldau::data
+}  // namespace moldau::values

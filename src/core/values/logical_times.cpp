@@ -7,7 +7,7 @@
 #include "core/values/logical_types.hpp"
 #include "moldau/connect/connector.hpp"
 
-namespace moldau::data {
+namespace moldau::values {
 namespace {
 
 constexpr std::int64_t seconds_per_day = 86'400;
@@ -160,4 +160,4 @@ std::string time_text(logical_kind kind, const exact_time& time) {
   return out;
 }
 
-}  // namespace moldau::data
+}  // namespace moldau::values

@@ -6,7 +6,7 @@
 #include "core/values/padded_decimals.hpp"
 #include "moldau/connect/decimal.hpp"
 
-namespace moldau::data {
+namespace moldau::values {
 
 using connect::schema_type;
 using connect::value;
@@ -108,4 +108,4 @@ value to_readable(const connect::schema& type, const value& from) {
   }
 }
 
-}  // namespace moldau::data
+}  // namespace moldau::values

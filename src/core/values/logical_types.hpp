@@ -9,7 +9,7 @@
 #include "moldau/core/result.hpp"
 
 /// The logical types of Connect and Debezium. Only a schema gives a number a unit. Errors are `bad_data`.
-namespace moldau::data {
+namespace moldau::values {
 
 enum class logical_kind : std::uint8_t {
   none,
@@ -67,4 +67,4 @@ struct exact_time {
 /// text, and decimals become numbers. A part that isn't valid for its type stays as it is.
 [[nodiscard]] connect::value to_readable(const connect::schema& type, const connect::value& from);
 
-}  // namespace moldau::data
+}  // namespace moldau::values

@@ -10,7 +10,7 @@
 ///
 /// Such a time is ISO 8601 text, with its type in the value's reserved bytes. Transforms pass it on, a sink that
 /// creates columns gives it the right one, and any other sink stores the text.
-namespace moldau::data {
+namespace moldau::values {
 
 /// Returns the text with that type, if it is a date or a timestamp with at most microseconds. Any other value stays.
 [[nodiscard]] inline connect::value mark_time(logical_kind kind, const connect::value& text) {
@@ -55,4 +55,4 @@ namespace moldau::data {
   return time ? time->count(fraction_digits) : std::nullopt;
 }
 
-}  // namespace moldau::data
+}  // namespace moldau::values

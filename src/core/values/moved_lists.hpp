@@ -13,7 +13,7 @@
 
 /// Arrays and maps for code that builds one for each record. `value::array` and `value::map` copy their items, and each
 /// copy of a text counts a reference atomically.
-namespace moldau::data {
+namespace moldau::values {
 
 /// The keys of many maps. The alignment keeps the reference count, which changes for each map, off the cache lines that
 /// other threads read.
@@ -66,4 +66,4 @@ connect::value make_map_with_names(const names_handle& names, std::size_t size, 
   return connect::value(connect::abi::value{.kind = static_cast<std::uint8_t>(connect::value_kind::map), .body = body});
 }
 
-}  // namespace moldau::data
+}  // namespace moldau::values

@@ -11,7 +11,7 @@
 #include "core/values/java_text.hpp"
 #include "moldau/connect/decimal.hpp"
 
-namespace moldau::data {
+namespace moldau::values {
 
 using connect::bad_data;
 using connect::schema_type;
@@ -102,4 +102,4 @@ bool has_fraction(const value& decimal) {
   return text.find_first_not_of(".0", text.find('.')) != std::string::npos;
 }
 
-}  // namespace moldau::data
+}  // namespace moldau::values

@@ -5,7 +5,7 @@
 #include "moldau/connect/value.hpp"
 #include "moldau/core/result.hpp"
 
-namespace moldau::data {
+namespace moldau::values {
 
 /// Converts a number, a boolean or a date's count to one of int8 to float64 as Java does: a fraction is cut off for an
 /// integer, and digits are rounded for a float.
@@ -21,4 +21,4 @@ namespace moldau::data {
 /// Whether a decimal has digits other than 0 after its point.
 [[nodiscard]] bool has_fraction(const connect::value& decimal);
 
-}  // namespace moldau::data
+}  // namespace moldau::values

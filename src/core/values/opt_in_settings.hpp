@@ -8,7 +8,7 @@
 
 /// The settings that every connector may have beside Kafka's. src/connect/edition.cpp describes them and has the
 /// editions that turn them on.
-namespace moldau::data::opt_in {
+namespace moldau::values::opt_in {
 
 inline constexpr std::string_view edition = "moldau.edition";
 inline constexpr std::string_view rows = "moldau.rows";
@@ -29,4 +29,4 @@ inline constexpr std::array all = {edition,     rows,          typed_values,    
   return why.retriable() && with.flag(retry_outages);
 }
 
-}  // namespace moldau::data::opt_in
+}  // namespace moldau::values::opt_in

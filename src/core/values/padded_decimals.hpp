@@ -6,7 +6,7 @@
 #include "moldau/connect/decimal.hpp"
 #include "moldau/connect/value.hpp"
 
-namespace moldau::data {
+namespace moldau::values {
 
 /// The SQL source, like Java's, gives this scale to a numeric that declares none, such as a sum. The trailing zeros of
 /// such a decimal are padding.
@@ -23,4 +23,4 @@ inline constexpr std::int32_t padded_decimal_scale = 127;
   return connect::parse_decimal(text).value_or(from);
 }
 
-}  // namespace moldau::data
+}  // namespace moldau::values

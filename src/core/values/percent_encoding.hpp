@@ -7,7 +7,7 @@
 
 /// Percent-encoding (RFC 3986). Header-only, so that the installed libraries can use it without linking the rest of
 /// this folder.
-namespace moldau::data {
+namespace moldau::values {
 
 /// Writes each byte as %XX, except ASCII letters, digits and the characters in `kept`.
 [[nodiscard]] inline std::string percent_encode(std::string_view text, std::string_view kept = "-._~") {
@@ -40,4 +40,4 @@ namespace moldau::data {
   return out;
 }
 
-}  // namespace moldau::data
+}  // namespace moldau::values

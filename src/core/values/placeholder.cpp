@@ -5,7 +5,7 @@
 #include "core/values/base64.hpp"
 #include "core/values/json.hpp"
 
-namespace moldau::data {
+namespace moldau::values {
 
 value_placeholder::value_placeholder(std::string_view text) : text_(text) {
   if (text.empty()) return;
@@ -51,4 +51,4 @@ bool value_placeholder::matches(const connect::value& one) const {
   }
 }
 
-}  // namespace moldau::data
+}  // namespace moldau::values

@@ -6,7 +6,7 @@
 
 #include "moldau/connect/value.hpp"
 
-namespace moldau::data {
+namespace moldau::values {
 
 inline constexpr std::string_view default_placeholder = "__debezium_unavailable_value";
 
@@ -33,4 +33,4 @@ class value_placeholder {
   std::vector<std::string> forms_;
 };
 
-}  // namespace moldau::data
+}  // namespace moldau::values

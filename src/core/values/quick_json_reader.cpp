@@ -11,7 +11,7 @@
 #include "core/values/same_text.hpp"
 #include "core/values/written_numbers.hpp"
 
-namespace moldau::data {
+namespace moldau::values {
 
 namespace {
 
@@ -214,4 +214,4 @@ void quick_json_reader::replace_top(std::size_t first, value with) {
   stack_.push_back(std::move(with));
 }
 
-}  // namespace moldau::data
+}  // namespace moldau::values

@@ -10,7 +10,7 @@
 #include "core/values/json_cursor.hpp"
 #include "core/values/json_numbers.hpp"
 
-namespace moldau::data {
+namespace moldau::values {
 
 struct shared_json_names;
 
@@ -60,4 +60,4 @@ class quick_json_reader {
   std::size_t learned_bytes_ = 0;
 };
 
-}  // namespace moldau::data
+}  // namespace moldau::values

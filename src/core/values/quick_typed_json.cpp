@@ -7,7 +7,7 @@
 
 #include "core/values/base64.hpp"
 
-namespace moldau::data {
+namespace moldau::values {
 
 using connect::schema;
 using connect::value;
@@ -155,4 +155,4 @@ bool quick_typed_json::read_structure(const schema& type) {
   return true;
 }
 
-}  // namespace moldau::data
+}  // namespace moldau::values

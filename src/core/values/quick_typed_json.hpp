@@ -7,7 +7,7 @@
 #include "core/values/json_cursor.hpp"
 #include "moldau/connect/value.hpp"
 
-namespace moldau::data {
+namespace moldau::values {
 
 /// Which kind a value of this schema has.
 [[nodiscard]] connect::value_kind kind_of(const connect::schema& type);
@@ -33,4 +33,4 @@ class quick_typed_json {
   std::vector<connect::value> fields_;
 };
 
-}  // namespace moldau::data
+}  // namespace moldau::values

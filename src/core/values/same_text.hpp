@@ -5,7 +5,7 @@
 #include <cstring>
 #include <string_view>
 
-namespace moldau::data {
+namespace moldau::values {
 
 /// As `a == b`, for names that are compared for each record: it calls no function for up to 16 bytes.
 [[nodiscard, gnu::always_inline]] inline bool is_same_text(std::string_view a, std::string_view b) {
@@ -28,4 +28,4 @@ namespace moldau::data {
   return size == 0 || a[0] == b[0];
 }
 
-}  // namespace moldau::data
+}  // namespace moldau::values

@@ -7,7 +7,7 @@
 
 #include "moldau/core/result.hpp"
 
-namespace moldau::data {
+namespace moldau::values {
 
 /// A fixed offset or a zone of the system's time zone database. Default: UTC. Immutable, cheap to copy, any thread.
 ///
@@ -39,4 +39,4 @@ class time_zone {
   std::shared_ptr<const rules> rules_;
 };
 
-}  // namespace moldau::data
+}  // namespace moldau::values

@@ -14,7 +14,7 @@
 #include "core/values/quick_typed_json.hpp"
 #include "moldau/connect/decimal.hpp"
 
-namespace moldau::data {
+namespace moldau::values {
 
 using connect::bad_data;
 using connect::schema;
@@ -206,4 +206,4 @@ result<value> value_from_json(const schema& type, const value& json, bool replac
   }
 }
 
-}  // namespace moldau::data
+}  // namespace moldau::values

@@ -7,7 +7,7 @@
 
 /// Schemas and their values in the JSON of Kafka's JsonConverter. Parse that JSON with `json_fractions::decimal`.
 /// `replaces_null` turns a null into its field's default. Errors are `bad_data`.
-namespace moldau::data {
+namespace moldau::values {
 
 [[nodiscard]] std::string_view json_type_name(connect::schema_type type);
 [[nodiscard]] bool is_json_type_name(std::string_view name);
@@ -16,4 +16,4 @@ namespace moldau::data {
 [[nodiscard]] result<connect::value> value_from_json(const connect::schema& type, const connect::value& json,
                                                      bool replaces_null);
 
-}  // namespace moldau::data
+}  // namespace moldau::values

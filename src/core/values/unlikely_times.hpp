@@ -4,7 +4,7 @@
 #include <string>
 #include <string_view>
 
-namespace moldau::data {
+namespace moldau::values {
 
 /// Describes a number that was read as a time in an assumed unit, if its year suggests another unit. Otherwise empty.
 /// `field` may be empty. Zero and negative numbers are often placeholders or real dates, so they pass.
@@ -17,4 +17,4 @@ namespace moldau::data {
          " becomes a time " + (year < 1971 ? "in 1970" : "after the year 9999");
 }
 
-}  // namespace moldau::data
+}  // namespace moldau::values

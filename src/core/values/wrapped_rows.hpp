@@ -9,7 +9,7 @@
 #include "moldau/connect/connector.hpp"
 
 /// Sinks take rows out of change events, and out of text or bytes that hold a JSON object.
-namespace moldau::data {
+namespace moldau::values {
 
 /// The connector's settings that ask for rows, whichever converter its worker names.
 inline constexpr std::string_view rows_settings =
@@ -41,4 +41,4 @@ inline constexpr std::string_view rows_settings =
 /// The scale for such a decimal in a column of 38 digits.
 inline constexpr std::int32_t inferred_decimal_scale = 18;
 
-}  // namespace moldau::data
+}  // namespace moldau::values

@@ -13,7 +13,7 @@
 
 #include "moldau/connect/decimal.hpp"
 
-namespace moldau::data {
+namespace moldau::values {
 namespace {
 
 using connect::value;
@@ -168,4 +168,4 @@ std::optional<value> with_notation(const value& number, std::string_view text) {
   return std::nullopt;
 }
 
-}  // namespace moldau::data
+}  // namespace moldau::values

@@ -12,7 +12,7 @@
 ///
 /// The notation is stored in the value's reserved bytes. So its kind, its number and its equality stay as they are,
 /// also for plug-ins that don't know of it. `append_json` and `java_text` write the original text.
-namespace moldau::data {
+namespace moldau::values {
 
 /// `parse_json` for a record's data without a schema: each number keeps its text. Errors: `bad_data`, also for a
 /// notation that can't be kept, such as an exponent of five digits.
@@ -34,4 +34,4 @@ namespace moldau::data {
 /// Only for a number that `has_notation`.
 [[nodiscard]] std::string written_text(const connect::value& number);
 
-}  // namespace moldau::data
+}  // namespace moldau::values

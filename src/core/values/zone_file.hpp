@@ -8,7 +8,7 @@
 
 #include "moldau/core/result.hpp"
 
-namespace moldau::data {
+namespace moldau::values {
 
 /// The offsets from UTC in one file of the time zone database (TZif, RFC 8536).
 struct zone_file {
@@ -27,4 +27,4 @@ struct zone_file {
 /// does. Errors: there is no such zone, or its file can't be used.
 [[nodiscard]] result<zone_file> read_zone_file(const std::string& name);
 
-}  // namespace moldau::data
+}  // namespace moldau::values

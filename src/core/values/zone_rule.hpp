@@ -4,7 +4,7 @@
 #include <optional>
 #include <string_view>
 
-namespace moldau::data {
+namespace moldau::values {
 
 /// The rule for summer time at the end of a zone file, such as "CET-1CEST,M3.5.0,M10.5.0/3" (RFC 8536, section 3.3).
 class zone_rule {
@@ -40,4 +40,4 @@ class zone_rule {
   change end_;
 };
 
-}  // namespace moldau::data
+}  // namespace moldau::values

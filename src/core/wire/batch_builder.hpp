@@ -6,12 +6,12 @@
 #include <optional>
 #include <span>
 
+#include "core/wire/compression.hpp"
+#include "core/wire/record_batch.hpp"
 #include "moldau/core/bytes.hpp"
 #include "moldau/core/ids.hpp"
 #include "moldau/core/record.hpp"
 #include "moldau/core/result.hpp"
-#include "core/wire/compression.hpp"
-#include "core/wire/record_batch.hpp"
 
 namespace moldau::wire {
 

@@ -6,11 +6,11 @@
 #include <optional>
 #include <vector>
 
-#include "moldau/core/bytes.hpp"
-#include "moldau/core/result.hpp"
 #include "core/wire/piece_compressor.hpp"
 #include "core/wire/record_batch.hpp"
 #include "core/wire/record_scanner.hpp"
+#include "moldau/core/bytes.hpp"
+#include "moldau/core/result.hpp"
 
 namespace moldau::wire {
 

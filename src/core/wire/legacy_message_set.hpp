@@ -5,11 +5,11 @@
 #include <optional>
 #include <vector>
 
+#include "core/wire/compression.hpp"
+#include "core/wire/record_batch.hpp"
 #include "moldau/core/bytes.hpp"
 #include "moldau/core/record.hpp"
 #include "moldau/core/result.hpp"
-#include "core/wire/compression.hpp"
-#include "core/wire/record_batch.hpp"
 
 namespace moldau::wire {
 

@@ -3,9 +3,9 @@
 #include <cstddef>
 #include <vector>
 
+#include "core/wire/compression.hpp"
 #include "moldau/core/bytes.hpp"
 #include "moldau/core/result.hpp"
-#include "core/wire/compression.hpp"
 
 namespace moldau::wire {
 

@@ -8,10 +8,10 @@
 #include <vector>
 
 #include "core/bytes/endian.hpp"
+#include "core/wire/primitives.hpp"
 #include "moldau/core/bytes.hpp"
 #include "moldau/core/ids.hpp"
 #include "moldau/core/result.hpp"
-#include "core/wire/primitives.hpp"
 
 namespace moldau::wire {
 

@@ -5,11 +5,11 @@
 #include <optional>
 
 #include "core/bytes/endian.hpp"
+#include "core/wire/compression.hpp"
 #include "moldau/core/bytes.hpp"
 #include "moldau/core/ids.hpp"
 #include "moldau/core/record.hpp"
 #include "moldau/core/result.hpp"
-#include "core/wire/compression.hpp"
 
 namespace moldau::wire {
 

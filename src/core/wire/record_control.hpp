@@ -4,11 +4,11 @@
 #include <cstddef>
 #include <cstdint>
 
+#include "core/wire/batch_builder.hpp"
 #include "moldau/core/bytes.hpp"
 #include "moldau/core/ids.hpp"
 #include "moldau/core/record.hpp"
 #include "moldau/core/result.hpp"
-#include "core/wire/batch_builder.hpp"
 
 namespace moldau::wire {
 

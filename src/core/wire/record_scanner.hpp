@@ -5,12 +5,12 @@
 #include <functional>
 #include <optional>
 
-#include "moldau/core/bytes.hpp"
-#include "moldau/core/ids.hpp"
-#include "moldau/core/result.hpp"
 #include "core/wire/compression.hpp"
 #include "core/wire/record_batch.hpp"
 #include "core/wire/record_reader.hpp"
+#include "moldau/core/bytes.hpp"
+#include "moldau/core/ids.hpp"
+#include "moldau/core/result.hpp"
 
 namespace moldau::wire {
 

@@ -3,11 +3,11 @@
 #include <cstdint>
 #include <optional>
 
-#include "moldau/core/ids.hpp"
-#include "moldau/core/result.hpp"
 #include "core/wire/compression.hpp"
 #include "core/wire/record_batch.hpp"
 #include "core/wire/record_reader.hpp"
+#include "moldau/core/ids.hpp"
+#include "moldau/core/result.hpp"
 
 namespace moldau::wire {
 

@@ -9,13 +9,13 @@
 #include <string_view>
 #include <vector>
 
+#include "core/wire/compression.hpp"
+#include "core/wire/record_batch.hpp"
+#include "core/wire/record_reader.hpp"
 #include "moldau/core/bytes.hpp"
 #include "moldau/core/errc.hpp"
 #include "moldau/core/ids.hpp"
 #include "moldau/core/record.hpp"
-#include "core/wire/compression.hpp"
-#include "core/wire/record_batch.hpp"
-#include "core/wire/record_reader.hpp"
 
 namespace moldau::wire {
 

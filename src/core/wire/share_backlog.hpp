@@ -6,10 +6,10 @@
 #include <string>
 #include <vector>
 
-#include "moldau/core/bytes.hpp"
-#include "moldau/core/ids.hpp"
 #include "core/wire/reader.hpp"
 #include "core/wire/writer.hpp"
+#include "moldau/core/bytes.hpp"
+#include "moldau/core/ids.hpp"
 
 namespace moldau::wire {
 

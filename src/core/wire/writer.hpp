@@ -11,10 +11,10 @@
 #include "core/base/assert.hpp"
 #include "core/bytes/endian.hpp"
 #include "core/bytes/varint.hpp"
+#include "core/wire/primitives.hpp"
 #include "moldau/core/bytes.hpp"
 #include "moldau/core/ids.hpp"
 #include "moldau/core/result.hpp"
-#include "core/wire/primitives.hpp"
 
 namespace moldau::wire {
 

@@ -10,6 +10,10 @@
 #include <utility>
 #include <vector>
 
+#include "core/config/users_file.hpp"
+#include "core/security/audit/http_events.hpp"
+#include "core/security/basic_login.hpp"
+#include "core/security/tls/https.hpp"
 #include "server/broker/control_plane.hpp"
 #include "server/broker/directories/directory_health.hpp"
 #include "server/broker/lag/lag_text.hpp"
@@ -17,10 +21,6 @@
 #include "server/broker/membership/broker_membership.hpp"
 #include "server/broker/sampling.hpp"
 #include "server/broker/wiring/metadata_service.hpp"
-#include "core/config/users_file.hpp"
-#include "core/security/audit/http_events.hpp"
-#include "core/security/basic_login.hpp"
-#include "core/security/tls/https.hpp"
 
 namespace moldau::broker {
 namespace {

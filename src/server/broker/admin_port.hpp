@@ -8,9 +8,9 @@
 #include "core/base/metrics.hpp"
 #include "core/config/broker_config.hpp"
 #include "core/http/server.hpp"
-#include "moldau/core/result.hpp"
 #include "core/rt/transport.hpp"
 #include "core/rt/world.hpp"
+#include "moldau/core/result.hpp"
 
 namespace moldau::broker {
 

@@ -8,14 +8,14 @@
 #include <utility>
 #include <vector>
 
+#include "core/config/broker_config.hpp"
+#include "core/config/text.hpp"
 #include "server/broker/access/config_changes.hpp"
 #include "server/broker/authentication/security_changes.hpp"
 #include "server/broker/controller_call.hpp"
 #include "server/broker/forwarding.hpp"
 #include "server/broker/node_services.hpp"
 #include "server/broker/shard.hpp"
-#include "core/config/broker_config.hpp"
-#include "core/config/text.hpp"
 #include "server/metadata/image.hpp"
 #include "server/metadata/resource_config.hpp"
 

@@ -3,8 +3,6 @@
 #include <algorithm>
 #include <initializer_list>
 
-#include "server/broker/error_responses.hpp"
-#include "server/broker/handlers.hpp"
 #include "core/wire/protocol/add_raft_voter_request.hpp"
 #include "core/wire/protocol/add_raft_voter_response.hpp"
 #include "core/wire/protocol/allocate_producer_ids_request.hpp"
@@ -75,6 +73,8 @@
 #include "core/wire/protocol/update_raft_voter_response.hpp"
 #include "core/wire/protocol/vote_request.hpp"
 #include "core/wire/protocol/vote_response.hpp"
+#include "server/broker/error_responses.hpp"
+#include "server/broker/handlers.hpp"
 
 namespace moldau::broker {
 namespace {

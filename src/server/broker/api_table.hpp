@@ -3,11 +3,11 @@
 #include <cstdint>
 #include <span>
 
-#include "server/broker/access/access_rule.hpp"
-#include "server/broker/request.hpp"
-#include "moldau/core/result.hpp"
 #include "core/rt/task.hpp"
 #include "core/wire/protocol/api_keys.hpp"
+#include "moldau/core/result.hpp"
+#include "server/broker/access/access_rule.hpp"
+#include "server/broker/request.hpp"
 
 namespace moldau::broker {
 

@@ -2,12 +2,12 @@
 
 #include <algorithm>
 
+#include "core/wire/protocol/create_topics_request.hpp"
+#include "core/wire/protocol/create_topics_response.hpp"
 #include "server/broker/controller_call.hpp"
 #include "server/broker/forwarding.hpp"
 #include "server/broker/replication/role_waits.hpp"
 #include "server/broker/shard.hpp"
-#include "core/wire/protocol/create_topics_request.hpp"
-#include "core/wire/protocol/create_topics_response.hpp"
 
 namespace moldau::broker {
 namespace {

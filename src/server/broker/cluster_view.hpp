@@ -3,8 +3,8 @@
 #include <memory>
 
 #include "core/config/broker_config.hpp"
-#include "server/metadata/image.hpp"
 #include "moldau/core/topic_partition.hpp"
+#include "server/metadata/image.hpp"
 
 namespace moldau::broker {
 

@@ -9,10 +9,10 @@
 #include <utility>
 #include <vector>
 
-#include "server/broker/authentication/authenticator.hpp"
-#include "server/broker/refusals.hpp"
 #include "core/bytes/endian.hpp"
 #include "core/wire/protocol/api_keys.hpp"
+#include "server/broker/authentication/authenticator.hpp"
+#include "server/broker/refusals.hpp"
 
 namespace moldau::broker {
 namespace {

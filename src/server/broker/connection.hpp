@@ -7,14 +7,14 @@
 #include <optional>
 #include <string>
 
+#include "core/rt/event.hpp"
+#include "core/rt/spawn.hpp"
+#include "core/rt/world.hpp"
 #include "server/broker/memory_budget.hpp"
 #include "server/broker/pool_allocator.hpp"
 #include "server/broker/reports/byte_rate.hpp"
 #include "server/broker/request.hpp"
 #include "server/broker/request_handler.hpp"
-#include "core/rt/event.hpp"
-#include "core/rt/spawn.hpp"
-#include "core/rt/world.hpp"
 
 namespace moldau::broker {
 

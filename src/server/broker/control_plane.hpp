@@ -4,10 +4,10 @@
 #include <string>
 #include <vector>
 
+#include "core/rt/task.hpp"
+#include "moldau/core/result.hpp"
 #include "server/broker/cluster_view.hpp"
 #include "server/broker/node_services.hpp"
-#include "moldau/core/result.hpp"
-#include "core/rt/task.hpp"
 
 namespace moldau::peer {
 struct traffic;

@@ -1,8 +1,8 @@
 #pragma once
 
+#include "core/rt/task.hpp"
 #include "server/broker/api_table.hpp"
 #include "server/broker/request.hpp"
-#include "core/rt/task.hpp"
 
 namespace moldau::broker {
 

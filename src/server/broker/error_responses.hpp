@@ -4,8 +4,6 @@
 #include <set>
 #include <string_view>
 
-#include "server/broker/api_table.hpp"
-#include "server/broker/serve.hpp"
 #include "core/wire/protocol/alter_client_quotas_request.hpp"
 #include "core/wire/protocol/alter_client_quotas_response.hpp"
 #include "core/wire/protocol/alter_partition_reassignments_request.hpp"
@@ -28,6 +26,8 @@
 #include "core/wire/protocol/describe_user_scram_credentials_response.hpp"
 #include "core/wire/protocol/elect_leaders_request.hpp"
 #include "core/wire/protocol/elect_leaders_response.hpp"
+#include "server/broker/api_table.hpp"
+#include "server/broker/serve.hpp"
 
 // The response to a request that fails as a whole. Most responses have a field for that. The others repeat the error
 // for each item of the request, and have an overload of `fill_error` here.

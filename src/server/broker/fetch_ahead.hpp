@@ -12,10 +12,10 @@
 #include <span>
 #include <vector>
 
+#include "core/wire/primitives.hpp"
 #include "moldau/core/bytes.hpp"
 #include "moldau/core/ids.hpp"
 #include "moldau/core/topic_partition.hpp"
-#include "core/wire/primitives.hpp"
 
 namespace moldau::broker {
 

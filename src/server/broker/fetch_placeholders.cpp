@@ -8,9 +8,9 @@
 
 #include "core/config/mirror_marker.hpp"
 #include "core/config/topic_origin.hpp"
-#include "server/metadata/image.hpp"
 #include "core/wire/record_batch.hpp"
 #include "core/wire/record_control.hpp"
+#include "server/metadata/image.hpp"
 
 namespace moldau::broker {
 namespace {

@@ -9,12 +9,12 @@
 #include <utility>
 #include <vector>
 
-#include "moldau/core/ids.hpp"
-#include "moldau/core/result.hpp"
-#include "moldau/core/topic_partition.hpp"
 #include "core/rt/callback_list.hpp"
 #include "core/rt/world.hpp"
 #include "core/wire/protocol/fetch_request.hpp"
+#include "moldau/core/ids.hpp"
+#include "moldau/core/result.hpp"
+#include "moldau/core/topic_partition.hpp"
 
 namespace moldau::broker {
 

@@ -3,12 +3,12 @@
 #include <algorithm>
 #include <cstdint>
 
+#include "core/wire/protocol/fetch_response.hpp"
 #include "server/broker/access/authorize.hpp"
 #include "server/broker/fetch_ahead.hpp"
 #include "server/broker/serve.hpp"
 #include "server/broker/shard.hpp"
 #include "server/replica/partition.hpp"
-#include "core/wire/protocol/fetch_response.hpp"
 
 namespace moldau::broker {
 

@@ -1,9 +1,9 @@
 #pragma once
 
-#include "server/broker/request.hpp"
+#include "core/rt/task.hpp"
 #include "moldau/core/bytes.hpp"
 #include "moldau/core/ids.hpp"
-#include "core/rt/task.hpp"
+#include "server/broker/request.hpp"
 
 namespace moldau::broker {
 

@@ -6,10 +6,10 @@
 #include <utility>
 #include <vector>
 
-#include "moldau/core/ids.hpp"
-#include "moldau/core/topic_partition.hpp"
 #include "core/rt/callback_list.hpp"
 #include "core/rt/world.hpp"
+#include "moldau/core/ids.hpp"
+#include "moldau/core/topic_partition.hpp"
 
 namespace moldau::replica {
 class partition;

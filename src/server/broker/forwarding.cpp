@@ -9,6 +9,12 @@
 #include <variant>
 #include <vector>
 
+#include "core/bytes/endian.hpp"
+#include "core/wire/protocol/default_principal_data.hpp"
+#include "core/wire/protocol/envelope_request.hpp"
+#include "core/wire/protocol/envelope_response.hpp"
+#include "core/wire/protocol/request_header.hpp"
+#include "core/wire/protocol/response_header.hpp"
 #include "server/broker/access/client_address.hpp"
 #include "server/broker/auditing/events.hpp"
 #include "server/broker/control_plane.hpp"
@@ -16,12 +22,6 @@
 #include "server/broker/shard.hpp"
 #include "server/broker/wiring/connection_factory.hpp"
 #include "server/broker/wiring/controller_channel.hpp"
-#include "core/bytes/endian.hpp"
-#include "core/wire/protocol/default_principal_data.hpp"
-#include "core/wire/protocol/envelope_request.hpp"
-#include "core/wire/protocol/envelope_response.hpp"
-#include "core/wire/protocol/request_header.hpp"
-#include "core/wire/protocol/response_header.hpp"
 
 namespace moldau::broker {
 namespace {

@@ -3,11 +3,11 @@
 #include <cstdint>
 #include <utility>
 
-#include "server/broker/request.hpp"
-#include "moldau/core/result.hpp"
 #include "core/rt/task.hpp"
 #include "core/wire/reader.hpp"
 #include "core/wire/writer.hpp"
+#include "moldau/core/result.hpp"
+#include "server/broker/request.hpp"
 
 // A broker passes some requests on to the controller in an Envelope, which names the client's principal and address
 // (KIP-590). The controller authorizes the client, not the broker. Call these on the request's own core.

@@ -1,7 +1,7 @@
 #pragma once
 
-#include "server/broker/request.hpp"
 #include "core/rt/task.hpp"
+#include "server/broker/request.hpp"
 
 namespace moldau::wire::protocol {
 struct fetch_request;

@@ -4,11 +4,11 @@
 #include <functional>
 #include <optional>
 
-#include "moldau/core/result.hpp"
 #include "core/rt/event.hpp"
 #include "core/rt/spawn.hpp"
 #include "core/rt/task.hpp"
 #include "core/rt/world.hpp"
+#include "moldau/core/result.hpp"
 
 namespace moldau::broker {
 

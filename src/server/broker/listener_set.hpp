@@ -6,12 +6,12 @@
 #include <string>
 #include <vector>
 
-#include "server/broker/advertised_listener.hpp"
 #include "core/config/broker_config.hpp"
-#include "moldau/core/result.hpp"
 #include "core/rt/event.hpp"
 #include "core/rt/spawn.hpp"
 #include "core/rt/task.hpp"
+#include "moldau/core/result.hpp"
+#include "server/broker/advertised_listener.hpp"
 
 namespace moldau::broker {
 

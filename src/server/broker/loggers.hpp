@@ -4,8 +4,8 @@
 
 #include "core/base/log.hpp"
 #include "core/config/broker_config.hpp"
-#include "moldau/core/result.hpp"
 #include "core/wire/protocol/incremental_alter_configs_request.hpp"
+#include "moldau/core/result.hpp"
 
 namespace moldau::broker {
 

@@ -3,12 +3,12 @@
 #include <memory>
 #include <utility>
 
-#include "server/broker/request.hpp"
-#include "server/broker/shard.hpp"
 #include "core/rt/callback_list.hpp"
 #include "core/rt/event.hpp"
 #include "core/rt/task.hpp"
 #include "core/rt/world.hpp"
+#include "server/broker/request.hpp"
+#include "server/broker/shard.hpp"
 
 namespace moldau::broker {
 

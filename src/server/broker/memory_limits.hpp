@@ -4,8 +4,8 @@
 #include <cstdint>
 #include <functional>
 
-#include "moldau/core/result.hpp"
 #include "core/rt/task.hpp"
+#include "moldau/core/result.hpp"
 
 /// Limits for requests that need many times their own size.
 namespace moldau::broker {

@@ -8,10 +8,10 @@
 #include <vector>
 
 #include "core/base/metrics.hpp"
-#include "server/broker/request.hpp"
+#include "core/rt/world.hpp"
 #include "moldau/core/errc.hpp"
 #include "moldau/core/ids.hpp"
-#include "core/rt/world.hpp"
+#include "server/broker/request.hpp"
 #include "server/storage/sync_group.hpp"
 
 namespace moldau::broker {

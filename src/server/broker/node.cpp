@@ -7,6 +7,7 @@
 #include <functional>
 #include <utility>
 
+#include "core/peer/traffic.hpp"
 #include "server/broker/admin_port.hpp"
 #include "server/broker/auditing/events.hpp"
 #include "server/broker/authentication/lockout_check.hpp"
@@ -38,7 +39,6 @@
 #include "server/broker/wiring/kafka_tiering.hpp"
 #include "server/broker/wiring/node_settings.hpp"
 #include "server/metadata/records.hpp"
-#include "core/peer/traffic.hpp"
 
 namespace moldau::broker {
 namespace {

@@ -10,12 +10,12 @@
 
 #include "core/base/assert.hpp"
 #include "core/base/metrics.hpp"
-#include "server/broker/control_plane.hpp"
-#include "server/broker/lifecycle.hpp"
-#include "moldau/core/ids.hpp"
-#include "moldau/core/result.hpp"
 #include "core/rt/task.hpp"
 #include "core/rt/world.hpp"
+#include "moldau/core/ids.hpp"
+#include "moldau/core/result.hpp"
+#include "server/broker/control_plane.hpp"
+#include "server/broker/lifecycle.hpp"
 
 namespace moldau::storage {
 struct manager_options;

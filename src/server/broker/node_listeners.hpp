@@ -8,13 +8,13 @@
 #include <string>
 #include <vector>
 
+#include "core/rt/task.hpp"
+#include "moldau/core/result.hpp"
 #include "server/broker/acceptor.hpp"
 #include "server/broker/access/admission.hpp"
 #include "server/broker/advertised_listener.hpp"
 #include "server/broker/listener_set.hpp"
 #include "server/metadata/image.hpp"
-#include "moldau/core/result.hpp"
-#include "core/rt/task.hpp"
 
 namespace moldau::broker {
 

@@ -6,10 +6,10 @@
 #include <vector>
 
 #include "core/base/metrics.hpp"
-#include "server/broker/advertised_listener.hpp"
 #include "core/config/broker_config.hpp"
-#include "moldau/core/ids.hpp"
 #include "core/rt/world.hpp"
+#include "moldau/core/ids.hpp"
+#include "server/broker/advertised_listener.hpp"
 
 namespace moldau::security::audit {
 class log;

@@ -4,9 +4,9 @@
 #include <deque>
 #include <utility>
 
-#include "moldau/core/ids.hpp"
 #include "core/rt/callback_list.hpp"
 #include "core/rt/world.hpp"
+#include "moldau/core/ids.hpp"
 
 namespace moldau::broker {
 

@@ -4,11 +4,11 @@
 #include <optional>
 #include <vector>
 
-#include "moldau/core/result.hpp"
 #include "core/rt/task.hpp"
 #include "core/rt/world.hpp"
-#include "server/storage/log.hpp"
 #include "core/wire/tiering_status.hpp"
+#include "moldau/core/result.hpp"
+#include "server/storage/log.hpp"
 
 namespace moldau::replica {
 class partition;

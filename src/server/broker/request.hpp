@@ -11,15 +11,15 @@
 #include <utility>
 #include <vector>
 
-#include "server/broker/memory_budget.hpp"
-#include "server/broker/reports/byte_rate.hpp"
-#include "server/broker/response_errors.hpp"
 #include "core/bytes/block_pool.hpp"
-#include "moldau/core/bytes.hpp"
 #include "core/rt/callback_list.hpp"
 #include "core/rt/transport.hpp"
 #include "core/rt/world.hpp"
 #include "core/wire/arena.hpp"
+#include "moldau/core/bytes.hpp"
+#include "server/broker/memory_budget.hpp"
+#include "server/broker/reports/byte_rate.hpp"
+#include "server/broker/response_errors.hpp"
 
 namespace moldau::broker {
 

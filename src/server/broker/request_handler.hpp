@@ -3,8 +3,8 @@
 #include <cstddef>
 #include <string>
 
-#include "server/broker/request.hpp"
 #include "core/rt/task.hpp"
+#include "server/broker/request.hpp"
 
 namespace moldau::broker {
 

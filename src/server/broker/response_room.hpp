@@ -4,8 +4,8 @@
 #include <set>
 #include <string_view>
 
-#include "server/broker/request.hpp"
 #include "core/rt/task.hpp"
+#include "server/broker/request.hpp"
 
 namespace moldau::broker {
 

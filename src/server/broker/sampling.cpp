@@ -12,6 +12,9 @@
 #include <vector>
 
 #include "core/base/metrics.hpp"
+#include "core/config/topic_config.hpp"
+#include "core/values/percent_encoding.hpp"
+#include "moldau/connect/utf8.hpp"
 #include "server/broker/connection.hpp"
 #include "server/broker/control_plane.hpp"
 #include "server/broker/directories/directory_health.hpp"
@@ -19,9 +22,6 @@
 #include "server/broker/node_listeners.hpp"
 #include "server/broker/shard.hpp"
 #include "server/broker/wiring/metadata_service.hpp"
-#include "core/config/topic_config.hpp"
-#include "core/values/percent_encoding.hpp"
-#include "moldau/connect/utf8.hpp"
 #include "server/replica/partition.hpp"
 #include "server/storage/log.hpp"
 
@@ -269,9 +269,10 @@ void print_replica_manager(const node_sample& sample, page& to) {
 
 void print_certificates(const node_sample& sample, page& to) {
   for (const certificate_end& one : sample.certificates) {
-    const base::labels of{{"listener", one.listener},
-                          {"role", one.is_authority ? "authority" : "certificate"},
-                          {"subject", connect::is_utf8(one.subject) ? one.subject : data::percent_encode(one.subject)}};
+    const base::labels of{
+        {"listener", one.listener},
+        {"role", one.is_authority ? "authority" : "certificate"},
+        {"subject", connect::is_utf8(one.subject) ? one.subject : values::percent_encode(one.subject)}};
     to.gauge("moldau_certificate_left_seconds", "Until a listener's certificate or authority expires",
              one.left_ms / 1000, of);
     to.gauge("moldau_certificate_notice_seconds", "The time before that from which the node warns",

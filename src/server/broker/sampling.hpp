@@ -7,16 +7,16 @@
 #include <string>
 #include <vector>
 
+#include "core/config/broker_config.hpp"
+#include "core/peer/traffic.hpp"
+#include "core/rt/file.hpp"
+#include "core/rt/task.hpp"
+#include "moldau/core/ids.hpp"
 #include "server/broker/admin_port.hpp"
 #include "server/broker/metrics.hpp"
 #include "server/broker/quorum_meter.hpp"
 #include "server/broker/reports/certificate_ends.hpp"
-#include "core/config/broker_config.hpp"
 #include "server/metadata/image.hpp"
-#include "moldau/core/ids.hpp"
-#include "core/peer/traffic.hpp"
-#include "core/rt/file.hpp"
-#include "core/rt/task.hpp"
 
 namespace moldau::broker {
 

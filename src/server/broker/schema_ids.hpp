@@ -9,9 +9,9 @@
 #include <vector>
 
 #include "core/config/schema_validation.hpp"
+#include "core/wire/record_reader.hpp"
 #include "moldau/core/record.hpp"
 #include "moldau/core/result.hpp"
-#include "core/wire/record_reader.hpp"
 
 namespace moldau::broker {
 

@@ -7,12 +7,12 @@
 #include <vector>
 
 #include "core/base/metrics.hpp"
-#include "server/broker/request.hpp"
-#include "server/broker/schema_ids.hpp"
 #include "core/config/schema_validation.hpp"
 #include "core/rt/task.hpp"
 #include "core/rt/world.hpp"
 #include "core/wire/record_validation.hpp"
+#include "server/broker/request.hpp"
+#include "server/broker/schema_ids.hpp"
 
 namespace moldau::broker {
 

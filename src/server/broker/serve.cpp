@@ -2,11 +2,11 @@
 
 #include <utility>
 
+#include "core/bytes/endian.hpp"
+#include "core/wire/protocol/api_keys.hpp"
 #include "server/broker/access/request_quota.hpp"
 #include "server/broker/refusals.hpp"
 #include "server/broker/shard.hpp"
-#include "core/bytes/endian.hpp"
-#include "core/wire/protocol/api_keys.hpp"
 
 namespace moldau::broker {
 namespace {

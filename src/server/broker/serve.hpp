@@ -7,11 +7,11 @@
 #include <span>
 #include <utility>
 
-#include "server/broker/request.hpp"
-#include "server/broker/response_room.hpp"
 #include "core/rt/task.hpp"
 #include "core/wire/reader.hpp"
 #include "core/wire/writer.hpp"
+#include "server/broker/request.hpp"
+#include "server/broker/response_room.hpp"
 
 namespace moldau::broker {
 

@@ -4,6 +4,7 @@
 #include <chrono>
 #include <functional>
 
+#include "core/wire/protocol/api_keys.hpp"
 #include "server/broker/access/client_address.hpp"
 #include "server/broker/access/quota_meter.hpp"
 #include "server/broker/authentication/authenticator.hpp"
@@ -28,7 +29,6 @@
 #include "server/replica/partition.hpp"
 #include "server/storage/log.hpp"
 #include "server/storage/log_manager.hpp"
-#include "core/wire/protocol/api_keys.hpp"
 
 namespace moldau::broker {
 namespace {

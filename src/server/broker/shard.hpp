@@ -12,18 +12,18 @@
 #include <unordered_map>
 #include <vector>
 
-#include "server/broker/cluster_view.hpp"
-#include "server/broker/memory_budget.hpp"
-#include "server/broker/request_handler.hpp"
-#include "server/broker/waiting_produces.hpp"
-#include "moldau/core/ids.hpp"
-#include "moldau/core/topic_partition.hpp"
 #include "core/rt/callback_list.hpp"
 #include "core/rt/event.hpp"
 #include "core/rt/spawn.hpp"
 #include "core/rt/world.hpp"
-#include "server/storage/async_mutex.hpp"
 #include "core/wire/compression.hpp"
+#include "moldau/core/ids.hpp"
+#include "moldau/core/topic_partition.hpp"
+#include "server/broker/cluster_view.hpp"
+#include "server/broker/memory_budget.hpp"
+#include "server/broker/request_handler.hpp"
+#include "server/broker/waiting_produces.hpp"
+#include "server/storage/async_mutex.hpp"
 
 namespace moldau::metadata {
 struct image_changes;

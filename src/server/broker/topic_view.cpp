@@ -7,10 +7,10 @@
 #include <variant>
 #include <vector>
 
-#include "server/balance/throttles.hpp"
 #include "core/config/definition.hpp"
 #include "core/config/topic_rules.hpp"
 #include "core/config/value.hpp"
+#include "server/balance/throttles.hpp"
 
 namespace moldau::broker {
 namespace {

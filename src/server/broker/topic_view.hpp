@@ -9,9 +9,9 @@
 #include "core/config/mirror_marker.hpp"
 #include "core/config/schema_validation.hpp"
 #include "core/config/topic_config.hpp"
-#include "server/metadata/image.hpp"
-#include "moldau/core/ids.hpp"
 #include "core/wire/compression.hpp"
+#include "moldau/core/ids.hpp"
+#include "server/metadata/image.hpp"
 
 namespace moldau::broker {
 

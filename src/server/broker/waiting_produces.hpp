@@ -4,9 +4,9 @@
 #include <chrono>
 #include <memory>
 
-#include "server/broker/memory_budget.hpp"
 #include "core/rt/callback_list.hpp"
 #include "core/rt/world.hpp"
+#include "server/broker/memory_budget.hpp"
 
 namespace moldau::broker {
 

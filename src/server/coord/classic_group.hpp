@@ -8,9 +8,9 @@
 #include <string_view>
 #include <vector>
 
+#include "core/wire/coordinator/group_metadata_value.hpp"
 #include "server/coord/group_api.hpp"
 #include "server/coord/record.hpp"
-#include "core/wire/coordinator/group_metadata_value.hpp"
 
 namespace moldau::coord {
 

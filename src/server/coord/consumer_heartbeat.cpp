@@ -8,9 +8,9 @@
 #include <utility>
 
 #include "core/config/text.hpp"
+#include "core/wire/protocol/consumer_group_heartbeat_request.hpp"
 #include "server/coord/consumer_reconcile.hpp"
 #include "server/coord/group_coordinator.hpp"
-#include "core/wire/protocol/consumer_group_heartbeat_request.hpp"
 
 namespace moldau::coord {
 namespace {

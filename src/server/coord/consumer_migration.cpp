@@ -5,13 +5,13 @@
 #include <memory>
 #include <utility>
 
-#include "server/coord/consumer_reconcile.hpp"
-#include "server/coord/group_coordinator.hpp"
-#include "server/metadata/image.hpp"
 #include "core/wire/coordinator/group_metadata_key.hpp"
 #include "core/wire/protocol/consumer_protocol_assignment.hpp"
 #include "core/wire/protocol/consumer_protocol_subscription.hpp"
 #include "core/wire/reader.hpp"
+#include "server/coord/consumer_reconcile.hpp"
+#include "server/coord/group_coordinator.hpp"
+#include "server/metadata/image.hpp"
 
 namespace moldau::coord {
 namespace {

@@ -4,12 +4,12 @@
 #include <cctype>
 #include <utility>
 
+#include "core/wire/coordinator/group_metadata_key.hpp"
+#include "core/wire/coordinator/offset_commit_key.hpp"
 #include "server/coord/consumer_reconcile.hpp"
 #include "server/coord/group_coordinator.hpp"
 #include "server/coord/streams/streams_records.hpp"
 #include "server/metadata/image.hpp"
-#include "core/wire/coordinator/group_metadata_key.hpp"
-#include "core/wire/coordinator/offset_commit_key.hpp"
 
 namespace moldau::coord {
 namespace {

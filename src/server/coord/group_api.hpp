@@ -9,10 +9,10 @@
 #include <string_view>
 #include <vector>
 
-#include "server/coord/record.hpp"
 #include "moldau/core/bytes.hpp"
 #include "moldau/core/errc.hpp"
 #include "moldau/core/ids.hpp"
+#include "server/coord/record.hpp"
 
 namespace moldau::coord {
 

@@ -12,6 +12,9 @@
 #include <vector>
 
 #include "core/base/log.hpp"
+#include "core/wire/protocol/heartbeat_request.hpp"
+#include "core/wire/protocol/join_group_request.hpp"
+#include "core/wire/protocol/sync_group_request.hpp"
 #include "server/coord/classic_group.hpp"
 #include "server/coord/consumer_group.hpp"
 #include "server/coord/consumer_settings.hpp"
@@ -27,9 +30,6 @@
 #include "server/coord/streams/streams_api.hpp"
 #include "server/coord/streams/streams_settings.hpp"
 #include "server/coord/timers.hpp"
-#include "core/wire/protocol/heartbeat_request.hpp"
-#include "core/wire/protocol/join_group_request.hpp"
-#include "core/wire/protocol/sync_group_request.hpp"
 
 namespace moldau::wire::protocol {
 struct consumer_group_heartbeat_request;

@@ -2,10 +2,10 @@
 #include <limits>
 #include <utility>
 
-#include "server/coord/group_coordinator.hpp"
-#include "server/coord/utf16.hpp"
 #include "core/wire/coordinator/offset_commit_key.hpp"
 #include "core/wire/coordinator/offset_commit_value.hpp"
+#include "server/coord/group_coordinator.hpp"
+#include "server/coord/utf16.hpp"
 
 namespace moldau::coord {
 namespace {

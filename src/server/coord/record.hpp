@@ -4,10 +4,10 @@
 #include <optional>
 
 #include "core/base/assert.hpp"
+#include "core/wire/writer.hpp"
 #include "moldau/core/bytes.hpp"
 #include "moldau/core/ids.hpp"
 #include "moldau/core/result.hpp"
-#include "core/wire/writer.hpp"
 
 namespace moldau::coord {
 

@@ -9,10 +9,10 @@
 #include <span>
 #include <vector>
 
-#include "server/coord/record.hpp"
 #include "moldau/core/errc.hpp"
 #include "moldau/core/ids.hpp"
 #include "moldau/core/result.hpp"
+#include "server/coord/record.hpp"
 
 namespace moldau::coord {
 

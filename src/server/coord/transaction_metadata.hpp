@@ -5,10 +5,10 @@
 #include <set>
 #include <string_view>
 
-#include "server/coord/record.hpp"
 #include "moldau/core/ids.hpp"
 #include "moldau/core/result.hpp"
 #include "moldau/core/topic_partition.hpp"
+#include "server/coord/record.hpp"
 
 namespace moldau::coord {
 

@@ -5,11 +5,11 @@
 #include <string_view>
 
 #include "core/values/json_nesting.hpp"
+#include "core/wire/compression.hpp"
 #include "moldau/connect/config.hpp"
 #include "server/http_produce/responses.hpp"
-#include "core/wire/compression.hpp"
 
-namespace moldau::rest {
+namespace moldau::http_produce {
 namespace {
 
 /// Finds the ends of JSON documents in a text that comes in pieces. The parser checks the documents.
@@ -32,7 +32,7 @@ class document_ends {
     return nesting_.depth() == 0;
   }
 
-  data::json_nesting nesting_;
+  values::json_nesting nesting_;
 };
 
 }  // namespace
@@ -58,4 +58,4 @@ http::body_rules v3_stream_rules() {
   return {.find_boundary = document_ends(), .may_continue = &has_v3_reports};
 }
 
-}  // namespace moldau::rest
+}  // namespace moldau::http_produce

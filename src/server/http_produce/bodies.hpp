@@ -7,7 +7,7 @@
 #include "moldau/core/result.hpp"
 
 /// Compressed bodies, and bodies that stay open.
-namespace moldau::rest {
+namespace moldau::http_produce {
 
 /// Whether the request has no Content-Encoding, or one that `decompress_body` takes.
 [[nodiscard]] bool has_known_encoding(const http::request& head);
@@ -17,4 +17,4 @@ namespace moldau::rest {
 /// For the REST Proxy's v3 streaming mode: JSON documents, one after another.
 [[nodiscard]] http::body_rules v3_stream_rules();
 
-}  // namespace moldau::rest
+}  // namespace moldau::http_produce

@@ -9,6 +9,8 @@
 #include <vector>
 
 #include "core/base/topic_name.hpp"
+#include "core/security/basic_login.hpp"
+#include "moldau/connect/config.hpp"
 #include "server/broker/access/authorizer.hpp"
 #include "server/broker/access/client_address.hpp"
 #include "server/broker/authentication/node_security.hpp"
@@ -16,10 +18,8 @@
 #include "server/broker/control_plane.hpp"
 #include "server/broker/node_listeners.hpp"
 #include "server/metadata/scram.hpp"
-#include "moldau/connect/config.hpp"
-#include "core/security/basic_login.hpp"
 
-namespace moldau::rest {
+namespace moldau::http_produce {
 namespace {
 
 namespace sasl = security::sasl;
@@ -175,4 +175,4 @@ registry::subject_rights rights_of_producer(const user_rights& of, std::string t
   return out;
 }
 
-}  // namespace moldau::rest
+}  // namespace moldau::http_produce

@@ -6,9 +6,9 @@
 #include <string_view>
 
 #include "core/http/login.hpp"
+#include "core/security/basic_auth.hpp"
 #include "server/metadata/acls.hpp"
 #include "server/registry/api.hpp"
-#include "core/security/basic_auth.hpp"
 
 namespace moldau::broker {
 class authorizer;
@@ -16,7 +16,7 @@ class control_plane;
 }  // namespace moldau::broker
 
 /// The cluster's users and ACLs, for a node's HTTP ports. Call these functions on core 0.
-namespace moldau::rest {
+namespace moldau::http_produce {
 
 /// Admits the cluster's SCRAM users and `users` by basic authentication, and the bearer tokens of the node's
 /// OAUTHBEARER listeners. While `admits_anonymous` says so, a request without credentials passes too. `of` outlives it.
@@ -52,4 +52,4 @@ class user_rights {
 /// The same for a user who may write to `topic`, and so also has the subjects "TOPIC-RECORD_NAME".
 [[nodiscard]] registry::subject_rights rights_of_producer(const user_rights& of, std::string topic);
 
-}  // namespace moldau::rest
+}  // namespace moldau::http_produce

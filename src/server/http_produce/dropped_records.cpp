@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <chrono>
 
-namespace moldau::rest {
+namespace moldau::http_produce {
 namespace {
 
 constexpr std::size_t counted_topics_max = 1000;
@@ -36,4 +36,4 @@ void dropped_records::report(rt::world& world, const std::string& topic, std::sp
                                  std::ranges::find_if(records, has_failed)->failure->message);
 }
 
-}  // namespace moldau::rest
+}  // namespace moldau::http_produce

@@ -7,10 +7,10 @@
 #include <string>
 
 #include "core/base/metrics.hpp"
-#include "server/http_produce/records.hpp"
 #include "core/rt/world.hpp"
+#include "server/http_produce/records.hpp"
 
-namespace moldau::rest {
+namespace moldau::http_produce {
 
 /// Counts and logs, by topic, the failed records of requests that got the status 200. A sender that reads only the
 /// status doesn't learn of them. Lives on one core.
@@ -34,4 +34,4 @@ class dropped_records {
   std::map<std::string, topic_drops> topics_;
 };
 
-}  // namespace moldau::rest
+}  // namespace moldau::http_produce

@@ -5,13 +5,13 @@
 #include "core/values/json.hpp"
 #include "core/values/json_nesting.hpp"
 
-namespace moldau::rest {
+namespace moldau::http_produce {
 namespace {
 
 constexpr std::string_view json_blanks = " \t\r\n";
 
 std::size_t end_of_value(std::string_view text, std::size_t at) {
-  if (text[at] == '"' || text[at] == '{' || text[at] == '[') return at + data::enclosed_json_length(text.substr(at));
+  if (text[at] == '"' || text[at] == '{' || text[at] == '[') return at + values::enclosed_json_length(text.substr(at));
   return std::min(text.find_first_of(" \t\r\n,{[\"", at + 1), text.size());
 }
 
@@ -40,18 +40,18 @@ std::map<std::string, std::string_view> json_members(std::string_view object) {
   std::map<std::string, std::string_view> out;
   const std::vector<std::string_view> parts = json_items(object);
   for (std::size_t i = 0; i + 1 < parts.size(); i += 2) {
-    out[std::string(data::parse_json(parts[i]).value_or(connect::value()).text())] = parts[i + 1];
+    out[std::string(values::parse_json(parts[i]).value_or(connect::value()).text())] = parts[i + 1];
   }
   return out;
 }
 
 std::string compact_json(std::string_view text) {
   std::string out;
-  data::json_nesting nesting;
+  values::json_nesting nesting;
   for (const char letter : text) {
     if (!nesting.add(letter) || letter > ' ' || !json_blanks.contains(letter)) out += letter;
   }
   return out;
 }
 
-}  // namespace moldau::rest
+}  // namespace moldau::http_produce

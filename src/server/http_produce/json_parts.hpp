@@ -8,7 +8,7 @@
 
 /// Takes JSON apart without converting it, so that numbers, escapes and the order of members stay as they are.
 /// Invalid JSON gives meaningless parts, but is safe.
-namespace moldau::rest {
+namespace moldau::http_produce {
 
 /// The values of a text that has several, one after another.
 [[nodiscard]] std::vector<std::string_view> split_json(std::string_view text);
@@ -19,4 +19,4 @@ namespace moldau::rest {
 /// Removes the white space between tokens.
 [[nodiscard]] std::string compact_json(std::string_view text);
 
-}  // namespace moldau::rest
+}  // namespace moldau::http_produce

@@ -9,7 +9,7 @@
 #include "core/values/json_cursor.hpp"
 #include "moldau/connect/utf8.hpp"
 
-namespace moldau::rest {
+namespace moldau::http_produce {
 namespace {
 
 constexpr std::string_view escape_letters = "\"\\bfnrt/";
@@ -37,7 +37,7 @@ void append_code_unit(std::string& to, std::uint32_t unit) {
 }  // namespace
 
 std::optional<std::size_t> find_json_error(std::string_view text) {
-  data::json_cursor in(text);
+  values::json_cursor in(text);
   if (!in.take_value().empty() && in.is_at_end()) return std::nullopt;
   return text.size() - in.rest().size();
 }
@@ -68,4 +68,4 @@ std::string with_proxy_escapes(std::string_view json) {
   return out;
 }
 
-}  // namespace moldau::rest
+}  // namespace moldau::http_produce

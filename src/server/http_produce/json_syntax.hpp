@@ -5,7 +5,7 @@
 #include <string>
 #include <string_view>
 
-namespace moldau::rest {
+namespace moldau::http_produce {
 
 /// The position of the first byte that isn't one JSON document by RFC 8259's grammar. Unlike a parser, it keeps no
 /// values, and so accepts any number and half of a surrogate pair.
@@ -14,4 +14,4 @@ namespace moldau::rest {
 /// Spells the strings of valid JSON as the REST Proxy does, so that equal keys have equal bytes.
 [[nodiscard]] std::string with_proxy_escapes(std::string_view json);
 
-}  // namespace moldau::rest
+}  // namespace moldau::http_produce

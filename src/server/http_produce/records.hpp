@@ -15,7 +15,7 @@
 #include "moldau/schema/definition.hpp"
 
 /// The records of one HTTP request, from their parsing to their acknowledgement.
-namespace moldau::rest {
+namespace moldau::http_produce {
 
 /// The REST Proxy's error codes; the HTTP status is the first three digits.
 enum class error_code : int {
@@ -132,7 +132,7 @@ struct record {
 enum class dialect : std::uint8_t { plain, v2, v3, v3_batch };
 
 struct parsed_request {
-  rest::dialect dialect = dialect::plain;
+  http_produce::dialect dialect = dialect::plain;
   std::vector<record> records = {};
   /// The records are a log shipper's lines.
   bool has_lines = false;
@@ -150,4 +150,4 @@ inline constexpr std::size_t uncovered_records_max = 100'000;
   return std::max(uncovered_records_max, covered_records_max(body_bytes));
 }
 
-}  // namespace moldau::rest
+}  // namespace moldau::http_produce

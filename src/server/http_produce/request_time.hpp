@@ -2,7 +2,7 @@
 
 #include "core/rt/world.hpp"
 
-namespace moldau::rest {
+namespace moldau::http_produce {
 
 /// Sums the time that cores and workers spend on one request, for `request_percentage`. One thread uses it at a time.
 class request_time {
@@ -29,4 +29,4 @@ class request_time {
   rt::duration spent_;
 };
 
-}  // namespace moldau::rest
+}  // namespace moldau::http_produce

@@ -16,7 +16,7 @@
 #include "server/http_produce/json_syntax.hpp"
 #include "server/http_produce/timestamps.hpp"
 
-namespace moldau::rest {
+namespace moldau::http_produce {
 namespace {
 
 using connect::detail::equals_without_case;
@@ -59,13 +59,13 @@ class object_reader {
     const auto given = json(name);
     if (!given) return std::nullopt;
     if (!given->starts_with('"')) return fail(errc::invalid_argument, fmt::format("\"{}\" must be a string.", name));
-    MOLDAU_TRY_ASSIGN(const connect::value parsed, data::parse_json(*given));
+    MOLDAU_TRY_ASSIGN(const connect::value parsed, values::parse_json(*given));
     return std::string(parsed.text());
   }
   [[nodiscard]] result<std::optional<std::string>> base64(const std::string& name) const {
     const auto given = text(name);
     if (given && !*given) return std::nullopt;
-    if (auto bytes = given ? data::from_base64(**given) : std::nullopt) return bytes;
+    if (auto bytes = given ? values::from_base64(**given) : std::nullopt) return bytes;
     return fail(errc::invalid_argument, fmt::format("\"{}\" must be a string in base64.", name));
   }
   /// The REST Proxy also takes a number in quotes.
@@ -358,7 +358,8 @@ result<void> read_v3_record(std::string_view json, bool has_id, record& out) {
 
 result<std::string> read_entry_id(std::string_view entry) {
   const std::string_view id = entry.starts_with('{') ? json_members(entry)["id"] : "";
-  if (id.size() > 2 && id.starts_with('"')) return std::string(data::parse_json(id).value_or(connect::value()).text());
+  if (id.size() > 2 && id.starts_with('"'))
+    return std::string(values::parse_json(id).value_or(connect::value()).text());
   return fail(errc::invalid_argument, "Each entry of a batch needs a string as its \"id\".");
 }
 
@@ -450,4 +451,4 @@ outcome<parsed_request> parse_v3_batch_request(const http::request& request) {
   return parse_v3(request, dialect::v3_batch);
 }
 
-}  // namespace moldau::rest
+}  // namespace moldau::http_produce

@@ -4,7 +4,7 @@
 #include "server/http_produce/records.hpp"
 
 /// Reads the bodies of produce requests. An unknown member is refused: a misspelt "value" would write a tombstone.
-namespace moldau::rest {
+namespace moldau::http_produce {
 
 using request_parser = outcome<parsed_request> (*)(const http::request& request);
 
@@ -18,4 +18,4 @@ using request_parser = outcome<parsed_request> (*)(const http::request& request)
 [[nodiscard]] outcome<parsed_request> parse_v3_request(const http::request& request);
 [[nodiscard]] outcome<parsed_request> parse_v3_batch_request(const http::request& request);
 
-}  // namespace moldau::rest
+}  // namespace moldau::http_produce

@@ -8,7 +8,7 @@
 #include "core/values/json.hpp"
 #include "server/http_produce/timestamps.hpp"
 
-namespace moldau::rest {
+namespace moldau::http_produce {
 namespace {
 
 using connect::value;
@@ -20,8 +20,8 @@ constexpr const char* v3_report_end = "\r\n";
 value json_sentence(std::string_view text) {
   std::string quoted;
   // This repairs text that isn't UTF-8.
-  data::append_json_string(quoted, text);
-  return data::parse_json(quoted).value_or(value());
+  values::append_json_string(quoted, text);
+  return values::parse_json(quoted).value_or(value());
 }
 
 json_entries failure_entries(const refusal& why) {
@@ -84,16 +84,16 @@ std::string v2_body(const std::vector<record>& records) {
   reports.reserve(records.size());
   for (const record& one : records) reports.push_back(v2_report(one));
   const auto id_of = [](const record_field& of) { return of.used ? value(of.used->id) : value(); };
-  return data::to_json(value::map({{"offsets", value::array(reports)},
-                                   {"key_schema_id", id_of(records.front().key)},
-                                   {"value_schema_id", id_of(records.front().value)}}));
+  return values::to_json(value::map({{"offsets", value::array(reports)},
+                                     {"key_schema_id", id_of(records.front().key)},
+                                     {"value_schema_id", id_of(records.front().value)}}));
 }
 
 std::string v3_batch_body(const std::vector<record>& records, std::string_view cluster_id) {
   std::vector<value> successes;
   std::vector<value> failures;
   for (const record& one : records) (one.failure ? failures : successes).push_back(v3_report(one, cluster_id, true));
-  return data::to_json(value::map({{"successes", value::array(successes)}, {"failures", value::array(failures)}}));
+  return values::to_json(value::map({{"successes", value::array(successes)}, {"failures", value::array(failures)}}));
 }
 
 }  // namespace
@@ -105,7 +105,7 @@ http::response error_response(int code, std::string_view message) {
 http::response error_response(const refusal& why) {
   return {.status = why.status(),
           .content_type = "application/json",
-          .body = data::to_json(value::map(failure_entries(why)))};
+          .body = values::to_json(value::map(failure_entries(why)))};
 }
 
 bool drops_records(const parsed_request& done) {
@@ -138,8 +138,8 @@ http::response produce_response(const parsed_request& done, std::string_view clu
     out.body = v3_batch_body(done.records, cluster_id);
   } else {
     for (const record& one : done.records) {
-      out.body += done.dialect == dialect::v3 ? data::to_json(v3_report(one, cluster_id, false)) + v3_report_end
-                                              : data::to_json(plain_report(one)) + "\n";
+      out.body += done.dialect == dialect::v3 ? values::to_json(v3_report(one, cluster_id, false)) + v3_report_end
+                                              : values::to_json(plain_report(one)) + "\n";
     }
   }
   return out;
@@ -149,4 +149,4 @@ bool has_v3_reports(const http::response& response) {
   return response.body.ends_with(v3_report_end);
 }
 
-}  // namespace moldau::rest
+}  // namespace moldau::http_produce

@@ -5,7 +5,7 @@
 #include "core/http/message.hpp"
 #include "server/http_produce/records.hpp"
 
-namespace moldau::rest {
+namespace moldau::http_produce {
 
 /// `code` is an HTTP status or an `error_code`.
 [[nodiscard]] http::response error_response(int code, std::string_view message);
@@ -23,4 +23,4 @@ namespace moldau::rest {
 /// For a plain or v2 request that was refused before any record was sent.
 [[nodiscard]] http::response nothing_written_response(const parsed_request& refused, const refusal& why);
 
-}  // namespace moldau::rest
+}  // namespace moldau::http_produce

@@ -8,12 +8,12 @@
 #include <optional>
 #include <vector>
 
-#include "core/values/json.hpp"
-#include "moldau/schema/framing.hpp"
 #include "core/schema/definitions.hpp"
 #include "core/schema/formats/variants.hpp"
+#include "core/values/json.hpp"
+#include "moldau/schema/framing.hpp"
 
-namespace moldau::rest {
+namespace moldau::http_produce {
 namespace {
 
 constexpr std::size_t request_schemas_max = 100;
@@ -78,7 +78,7 @@ class schema_finder {
 
   rt::task<result<connect::value>> ask(http::outgoing_request request) {
     const http::response response = co_await registry_(std::move(request));
-    const connect::value body = data::parse_json(response.body).value_or(connect::value());
+    const connect::value body = values::parse_json(response.body).value_or(connect::value());
     if (response.status != 200) {
       const errc code = response.status == 401 || response.status == 403   ? errc::topic_authorization_failed
                         : response.status == 429 || response.status >= 500 ? errc::network_exception
@@ -242,4 +242,4 @@ rt::task<void> encode_with_schemas(rt::world& world, const registry_call& regist
   }
 }
 
-}  // namespace moldau::rest
+}  // namespace moldau::http_produce

@@ -5,13 +5,13 @@
 #include <string>
 
 #include "core/http/client.hpp"
-#include "server/http_produce/records.hpp"
-#include "server/http_produce/request_time.hpp"
 #include "core/rt/task.hpp"
 #include "core/rt/world.hpp"
+#include "server/http_produce/records.hpp"
+#include "server/http_produce/request_time.hpp"
 #include "server/storage/async_mutex.hpp"
 
-namespace moldau::rest {
+namespace moldau::http_produce {
 
 /// Sends a request to the schema registry, with the rights of the producer's user.
 using registry_call = std::function<rt::task<http::response>(http::outgoing_request)>;
@@ -23,4 +23,4 @@ using registry_call = std::function<rt::task<http::response>(http::outgoing_requ
                                                  storage::async_mutex& large_schemas, const std::string& topic,
                                                  std::span<record> records, request_time& time);
 
-}  // namespace moldau::rest
+}  // namespace moldau::http_produce

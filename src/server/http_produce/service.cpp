@@ -8,6 +8,12 @@
 #include <vector>
 
 #include "core/base/topic_name.hpp"
+#include "core/bytes/murmur2.hpp"
+#include "core/bytes/varint.hpp"
+#include "core/http/response_metrics.hpp"
+#include "core/security/audit/http_events.hpp"
+#include "core/values/json.hpp"
+#include "core/wire/record_batch.hpp"
 #include "server/broker/access/client_quotas.hpp"
 #include "server/broker/access/quota_meter.hpp"
 #include "server/broker/access/request_quota.hpp"
@@ -15,19 +21,13 @@
 #include "server/broker/reports/user_meters.hpp"
 #include "server/broker/shard.hpp"
 #include "server/broker/topic_view.hpp"
-#include "core/bytes/murmur2.hpp"
-#include "core/bytes/varint.hpp"
-#include "core/values/json.hpp"
-#include "core/http/response_metrics.hpp"
 #include "server/http_produce/bodies.hpp"
 #include "server/http_produce/cluster_users.hpp"
 #include "server/http_produce/responses.hpp"
 #include "server/http_produce/schemas.hpp"
 #include "server/http_produce/topic_checks.hpp"
-#include "core/security/audit/http_events.hpp"
-#include "core/wire/record_batch.hpp"
 
-namespace moldau::rest {
+namespace moldau::http_produce {
 namespace {
 
 using metadata::acl_operation;
@@ -283,7 +283,7 @@ rt::task<http::response> service::list_topics(const http::request& request, requ
   });
   co_return http::response{
       .content_type = "application/vnd.kafka.v2+json",
-      .body = data::to_json(connect::value::array(std::vector<connect::value>(names.begin(), names.end())))};
+      .body = values::to_json(connect::value::array(std::vector<connect::value>(names.begin(), names.end())))};
 }
 
 rt::task<http::response> service::list_clusters() const {
@@ -291,7 +291,7 @@ rt::task<http::response> service::list_clusters() const {
   const value cluster = value::map({{"kind", "KafkaCluster"}, {"cluster_id", node_.cluster_id()}});
   co_return http::response{
       .content_type = "application/json",
-      .body = data::to_json(value::map({{"kind", "KafkaClusterList"}, {"data", value::array({cluster})}}))};
+      .body = values::to_json(value::map({{"kind", "KafkaClusterList"}, {"data", value::array({cluster})}}))};
 }
 
-}  // namespace moldau::rest
+}  // namespace moldau::http_produce

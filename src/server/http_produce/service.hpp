@@ -9,22 +9,22 @@
 #include <string>
 
 #include "core/base/metrics.hpp"
-#include "server/broker/access/client_quotas.hpp"
-#include "server/broker/reports/user_meters.hpp"
 #include "core/http/client.hpp"
 #include "core/http/server.hpp"
+#include "core/security/basic_auth.hpp"
+#include "server/broker/access/client_quotas.hpp"
+#include "server/broker/reports/user_meters.hpp"
 #include "server/http_produce/dropped_records.hpp"
 #include "server/http_produce/request_time.hpp"
 #include "server/http_produce/requests.hpp"
 #include "server/http_produce/writer.hpp"
-#include "core/security/basic_auth.hpp"
 #include "server/storage/async_mutex.hpp"
 
 namespace moldau::broker {
 class control_plane;
 }
 
-namespace moldau::rest {
+namespace moldau::http_produce {
 
 class user_rights;
 
@@ -41,7 +41,7 @@ class service {
     std::function<bool()> admits_anonymous = {};
     std::size_t request_bytes_max = 0;
     std::int64_t timeout_ms = 0;
-    std::unique_ptr<rest::writer> writer = {};
+    std::unique_ptr<http_produce::writer> writer = {};
     /// Asks the node's schema registry with the credentials of `sender`. Empty if there is none.
     std::function<rt::task<http::response>(const http::request& sender, http::outgoing_request)> registry = {};
   };
@@ -83,4 +83,4 @@ class service {
   http::server server_;
 };
 
-}  // namespace moldau::rest
+}  // namespace moldau::http_produce

@@ -6,7 +6,7 @@
 
 #include "core/values/calendar.hpp"
 
-namespace moldau::rest {
+namespace moldau::http_produce {
 namespace {
 
 /// In `pattern`, 0 stands for any digit.
@@ -40,23 +40,23 @@ std::optional<std::int64_t> parse_instant(std::string_view text) {
     rest.remove_prefix(1 + fraction.size());
   }
   const auto zone = zone_minutes(rest);
-  const data::civil_date date{digits_at(text, 0, 4), static_cast<unsigned>(digits_at(text, 5, 2)),
-                              static_cast<unsigned>(digits_at(text, 8, 2))};
-  const std::int64_t days = data::to_days(date.year, date.month, date.day);
+  const values::civil_date date{digits_at(text, 0, 4), static_cast<unsigned>(digits_at(text, 5, 2)),
+                                static_cast<unsigned>(digits_at(text, 8, 2))};
+  const std::int64_t days = values::to_days(date.year, date.month, date.day);
   const std::int64_t hour = digits_at(text, 11, 2);
   const std::int64_t minute = digits_at(text, 14, 2);
   const std::int64_t second = digits_at(text, 17, 2);
-  if (!zone || data::to_civil(days) != date || hour > 23 || minute > 59 || second > 59) return std::nullopt;
+  if (!zone || values::to_civil(days) != date || hour > 23 || minute > 59 || second > 59) return std::nullopt;
   const std::int64_t seconds = (((hour * 60) + minute - *zone) * 60) + second;
-  const std::int64_t ms = (days * data::ms_per_day) + (seconds * 1000) + digits_at(fraction, 0, 3);
+  const std::int64_t ms = (days * values::ms_per_day) + (seconds * 1000) + digits_at(fraction, 0, 3);
   return ms >= 0 ? std::optional(ms) : std::nullopt;
 }
 
 std::string format_instant(std::int64_t ms) {
-  const data::civil_date date = data::to_civil(data::floor_div(ms, data::ms_per_day));
-  const std::int64_t of_day = data::floor_mod(ms, data::ms_per_day);
+  const values::civil_date date = values::to_civil(values::floor_div(ms, values::ms_per_day));
+  const std::int64_t of_day = values::floor_mod(ms, values::ms_per_day);
   return fmt::format("{:04}-{:02}-{:02}T{:02}:{:02}:{:02}.{:03}Z", date.year, date.month, date.day, of_day / 3'600'000,
                      of_day / 60'000 % 60, of_day / 1000 % 60, of_day % 1000);
 }
 
-}  // namespace moldau::rest
+}  // namespace moldau::http_produce

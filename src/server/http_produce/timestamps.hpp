@@ -5,7 +5,7 @@
 #include <string>
 #include <string_view>
 
-namespace moldau::rest {
+namespace moldau::http_produce {
 
 /// Milliseconds since 1970 from RFC 3339, such as "2026-01-31T12:00:00.5+01:00". Further decimals are dropped.
 /// Nothing for any other text, and for an earlier time.
@@ -13,4 +13,4 @@ namespace moldau::rest {
 /// "2026-01-31T11:00:00.500Z"
 [[nodiscard]] std::string format_instant(std::int64_t ms);
 
-}  // namespace moldau::rest
+}  // namespace moldau::http_produce

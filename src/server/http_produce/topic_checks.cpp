@@ -5,16 +5,16 @@
 #include <utility>
 #include <vector>
 
+#include "core/config/topic_rules.hpp"
 #include "server/broker/access/client_address.hpp"
 #include "server/broker/auto_create.hpp"
 #include "server/broker/request.hpp"
 #include "server/broker/schema_validator.hpp"
 #include "server/broker/shard.hpp"
 #include "server/broker/topic_view.hpp"
-#include "core/config/topic_rules.hpp"
 #include "server/http_produce/writer.hpp"
 
-namespace moldau::rest {
+namespace moldau::http_produce {
 namespace {
 
 result<void> collect_schema_ids(std::span<const record> records, broker::schema_uses& into) {
@@ -83,4 +83,4 @@ rt::task<void> validate_schema_ids(broker::control_plane& of, const std::string&
   }
 }
 
-}  // namespace moldau::rest
+}  // namespace moldau::http_produce

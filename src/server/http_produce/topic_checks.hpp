@@ -4,15 +4,15 @@
 #include <span>
 #include <string>
 
-#include "server/broker/control_plane.hpp"
 #include "core/http/message.hpp"
+#include "core/rt/task.hpp"
+#include "server/broker/control_plane.hpp"
 #include "server/http_produce/cluster_users.hpp"
 #include "server/http_produce/records.hpp"
-#include "core/rt/task.hpp"
 
 // The brokers repeat these checks. But all users share one producer, which would get no reason for a refused topic, and
 // whose refused batch would fail other users' records too. Call these functions on core 0.
-namespace moldau::rest {
+namespace moldau::http_produce {
 
 /// Creates a missing topic in the user's name, so that the user's quota is charged and the audit log names the user.
 [[nodiscard]] rt::task<std::optional<refusal>> create_for_user(broker::control_plane& of, const std::string& topic,
@@ -22,4 +22,4 @@ namespace moldau::rest {
 [[nodiscard]] rt::task<void> validate_schema_ids(broker::control_plane& of, const std::string& topic,
                                                  std::span<record> records);
 
-}  // namespace moldau::rest
+}  // namespace moldau::http_produce

@@ -4,10 +4,10 @@
 #include <string>
 #include <string_view>
 
-#include "server/http_produce/records.hpp"
 #include "core/rt/task.hpp"
+#include "server/http_produce/records.hpp"
 
-namespace moldau::rest {
+namespace moldau::http_produce {
 
 /// The client id of HTTP producers, for quotas and in logs.
 inline constexpr std::string_view client_id = "moldau-rest";
@@ -26,4 +26,4 @@ class writer {
   virtual rt::task<void> stop() = 0;
 };
 
-}  // namespace moldau::rest
+}  // namespace moldau::http_produce

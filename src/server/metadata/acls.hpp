@@ -4,8 +4,8 @@
 #include <optional>
 #include <string_view>
 
-#include "server/metadata/image.hpp"
 #include "moldau/core/result.hpp"
+#include "server/metadata/image.hpp"
 
 namespace moldau::metadata {
 

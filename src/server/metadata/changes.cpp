@@ -7,9 +7,6 @@
 #include <utility>
 
 #include "core/bytes/endian.hpp"
-#include "server/metadata/reassignment.hpp"
-#include "server/metadata/records.hpp"
-#include "server/metadata/remote_log.hpp"
 #include "core/wire/metadata/abort_transaction_record.hpp"
 #include "core/wire/metadata/access_control_entry_record.hpp"
 #include "core/wire/metadata/begin_transaction_record.hpp"
@@ -38,6 +35,9 @@
 #include "core/wire/metadata/user_scram_credential_record.hpp"
 #include "core/wire/metadata/zk_migration_state_record.hpp"
 #include "core/wire/reader.hpp"
+#include "server/metadata/reassignment.hpp"
+#include "server/metadata/records.hpp"
+#include "server/metadata/remote_log.hpp"
 
 namespace moldau::metadata {
 

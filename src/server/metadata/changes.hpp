@@ -7,11 +7,11 @@
 #include <utility>
 #include <vector>
 
-#include "server/metadata/image.hpp"
 #include "moldau/core/bytes.hpp"
 #include "moldau/core/ids.hpp"
 #include "moldau/core/result.hpp"
 #include "moldau/core/topic_partition.hpp"
+#include "server/metadata/image.hpp"
 
 namespace moldau::metadata {
 

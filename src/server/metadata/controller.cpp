@@ -7,13 +7,13 @@
 
 #include "core/base/assert.hpp"
 #include "core/bytes/endian.hpp"
-#include "server/metadata/changes.hpp"
-#include "server/metadata/format.hpp"
-#include "server/metadata/records.hpp"
 #include "core/wire/metadata/abort_transaction_record.hpp"
 #include "core/wire/metadata/begin_transaction_record.hpp"
 #include "core/wire/metadata/end_transaction_record.hpp"
 #include "core/wire/metadata/no_op_record.hpp"
+#include "server/metadata/changes.hpp"
+#include "server/metadata/format.hpp"
+#include "server/metadata/records.hpp"
 
 namespace moldau::metadata {
 

@@ -11,13 +11,13 @@
 #include <vector>
 
 #include "core/config/broker_config.hpp"
+#include "moldau/core/bytes.hpp"
+#include "moldau/core/ids.hpp"
+#include "moldau/core/result.hpp"
 #include "server/metadata/image.hpp"
 #include "server/metadata/partition_index.hpp"
 #include "server/metadata/quotas.hpp"
 #include "server/metadata/replica_report.hpp"
-#include "moldau/core/bytes.hpp"
-#include "moldau/core/ids.hpp"
-#include "moldau/core/result.hpp"
 
 namespace moldau::config {
 class topic_rules;

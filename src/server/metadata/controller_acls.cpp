@@ -2,9 +2,6 @@
 #include <set>
 #include <utility>
 
-#include "server/metadata/acls.hpp"
-#include "server/metadata/controller.hpp"
-#include "server/metadata/records.hpp"
 #include "core/wire/arena.hpp"
 #include "core/wire/metadata/access_control_entry_record.hpp"
 #include "core/wire/metadata/remove_access_control_entry_record.hpp"
@@ -12,6 +9,9 @@
 #include "core/wire/protocol/create_acls_response.hpp"
 #include "core/wire/protocol/delete_acls_request.hpp"
 #include "core/wire/protocol/delete_acls_response.hpp"
+#include "server/metadata/acls.hpp"
+#include "server/metadata/controller.hpp"
+#include "server/metadata/records.hpp"
 
 namespace moldau::metadata {
 namespace {

@@ -6,9 +6,6 @@
 #include <utility>
 
 #include "core/bytes/endian.hpp"
-#include "server/metadata/controller.hpp"
-#include "server/metadata/records.hpp"
-#include "server/metadata/replica_report.hpp"
 #include "core/wire/arena.hpp"
 #include "core/wire/metadata/broker_registration_change_record.hpp"
 #include "core/wire/metadata/fence_broker_record.hpp"
@@ -31,6 +28,9 @@
 #include "core/wire/protocol/unregister_broker_response.hpp"
 #include "core/wire/protocol/unregister_controller_request.hpp"
 #include "core/wire/protocol/unregister_controller_response.hpp"
+#include "server/metadata/controller.hpp"
+#include "server/metadata/records.hpp"
+#include "server/metadata/replica_report.hpp"
 
 namespace moldau::metadata {
 

@@ -11,10 +11,6 @@
 #include "core/config/mirror_marker.hpp"
 #include "core/config/topic_config.hpp"
 #include "core/config/topic_origin.hpp"
-#include "server/metadata/controller.hpp"
-#include "server/metadata/records.hpp"
-#include "server/metadata/resource_config.hpp"
-#include "server/metadata/topic_checks.hpp"
 #include "core/wire/arena.hpp"
 #include "core/wire/metadata/clear_elr_record.hpp"
 #include "core/wire/metadata/config_record.hpp"
@@ -22,6 +18,10 @@
 #include "core/wire/protocol/alter_configs_response.hpp"
 #include "core/wire/protocol/incremental_alter_configs_request.hpp"
 #include "core/wire/protocol/incremental_alter_configs_response.hpp"
+#include "server/metadata/controller.hpp"
+#include "server/metadata/records.hpp"
+#include "server/metadata/resource_config.hpp"
+#include "server/metadata/topic_checks.hpp"
 
 namespace moldau::metadata {
 

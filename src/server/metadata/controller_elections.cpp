@@ -3,14 +3,14 @@
 #include <algorithm>
 #include <set>
 
-#include "server/metadata/controller.hpp"
-#include "server/metadata/partition_change.hpp"
-#include "server/metadata/remote_log.hpp"
 #include "core/wire/arena.hpp"
 #include "core/wire/protocol/alter_partition_request.hpp"
 #include "core/wire/protocol/alter_partition_response.hpp"
 #include "core/wire/protocol/elect_leaders_request.hpp"
 #include "core/wire/protocol/elect_leaders_response.hpp"
+#include "server/metadata/controller.hpp"
+#include "server/metadata/partition_change.hpp"
+#include "server/metadata/remote_log.hpp"
 
 namespace moldau::metadata {
 

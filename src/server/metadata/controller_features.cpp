@@ -3,14 +3,14 @@
 #include <algorithm>
 #include <array>
 
-#include "server/metadata/controller.hpp"
-#include "server/metadata/format.hpp"
-#include "server/metadata/records.hpp"
 #include "core/wire/arena.hpp"
 #include "core/wire/metadata/config_record.hpp"
 #include "core/wire/metadata/feature_level_record.hpp"
 #include "core/wire/protocol/update_features_request.hpp"
 #include "core/wire/protocol/update_features_response.hpp"
+#include "server/metadata/controller.hpp"
+#include "server/metadata/format.hpp"
+#include "server/metadata/records.hpp"
 
 namespace moldau::metadata {
 

@@ -1,11 +1,11 @@
 #include <algorithm>
 #include <charconv>
 
+#include "core/wire/protocol/assign_replicas_to_dirs_request.hpp"
+#include "core/wire/protocol/assign_replicas_to_dirs_response.hpp"
 #include "server/metadata/controller.hpp"
 #include "server/metadata/partition_change.hpp"
 #include "server/metadata/records.hpp"
-#include "core/wire/protocol/assign_replicas_to_dirs_request.hpp"
-#include "core/wire/protocol/assign_replicas_to_dirs_response.hpp"
 
 namespace moldau::metadata {
 

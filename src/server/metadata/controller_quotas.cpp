@@ -8,13 +8,13 @@
 #include <set>
 #include <utility>
 
-#include "server/metadata/controller.hpp"
-#include "server/metadata/quotas.hpp"
-#include "server/metadata/records.hpp"
 #include "core/wire/arena.hpp"
 #include "core/wire/metadata/client_quota_record.hpp"
 #include "core/wire/protocol/alter_client_quotas_request.hpp"
 #include "core/wire/protocol/alter_client_quotas_response.hpp"
+#include "server/metadata/controller.hpp"
+#include "server/metadata/quotas.hpp"
+#include "server/metadata/records.hpp"
 
 namespace moldau::metadata {
 namespace {

@@ -5,15 +5,15 @@
 #include <set>
 #include <utility>
 
-#include "server/metadata/controller.hpp"
-#include "server/metadata/partition_change.hpp"
-#include "server/metadata/placement.hpp"
-#include "server/metadata/topic_checks.hpp"
 #include "core/wire/arena.hpp"
 #include "core/wire/protocol/alter_partition_reassignments_request.hpp"
 #include "core/wire/protocol/alter_partition_reassignments_response.hpp"
 #include "core/wire/protocol/list_partition_reassignments_request.hpp"
 #include "core/wire/protocol/list_partition_reassignments_response.hpp"
+#include "server/metadata/controller.hpp"
+#include "server/metadata/partition_change.hpp"
+#include "server/metadata/placement.hpp"
+#include "server/metadata/topic_checks.hpp"
 
 namespace moldau::metadata {
 

@@ -3,11 +3,11 @@
 #include <limits>
 #include <utility>
 
+#include "core/wire/protocol/broker_heartbeat_request.hpp"
 #include "server/metadata/controller.hpp"
 #include "server/metadata/log_comparison.hpp"
 #include "server/metadata/partition_change.hpp"
 #include "server/metadata/partition_records.hpp"
-#include "core/wire/protocol/broker_heartbeat_request.hpp"
 
 namespace moldau::metadata {
 

@@ -6,10 +6,10 @@
 
 #include "core/config/text.hpp"
 #include "core/config/topic_config.hpp"
-#include "server/metadata/controller.hpp"
-#include "server/metadata/remote_log.hpp"
 #include "core/wire/protocol/alter_partition_request.hpp"
 #include "core/wire/protocol/alter_partition_response.hpp"
+#include "server/metadata/controller.hpp"
+#include "server/metadata/remote_log.hpp"
 
 namespace moldau::metadata {
 namespace {

@@ -8,12 +8,6 @@
 #include "core/base/topic_name.hpp"
 #include "core/config/mirror_marker.hpp"
 #include "core/config/topic_config.hpp"
-#include "server/metadata/controller.hpp"
-#include "server/metadata/partition_records.hpp"
-#include "server/metadata/placement.hpp"
-#include "server/metadata/reassignment.hpp"
-#include "server/metadata/records.hpp"
-#include "server/metadata/topic_checks.hpp"
 #include "core/wire/arena.hpp"
 #include "core/wire/metadata/clear_elr_record.hpp"
 #include "core/wire/metadata/config_record.hpp"
@@ -25,6 +19,12 @@
 #include "core/wire/protocol/create_topics_response.hpp"
 #include "core/wire/protocol/delete_topics_request.hpp"
 #include "core/wire/protocol/delete_topics_response.hpp"
+#include "server/metadata/controller.hpp"
+#include "server/metadata/partition_records.hpp"
+#include "server/metadata/placement.hpp"
+#include "server/metadata/reassignment.hpp"
+#include "server/metadata/records.hpp"
+#include "server/metadata/topic_checks.hpp"
 
 namespace moldau::metadata {
 

@@ -4,10 +4,10 @@
 #include <string_view>
 #include <utility>
 
+#include "core/wire/metadata/feature_level_record.hpp"
 #include "server/metadata/changes.hpp"
 #include "server/metadata/records.hpp"
 #include "server/raft/snapshot.hpp"
-#include "core/wire/metadata/feature_level_record.hpp"
 
 namespace moldau::metadata {
 

@@ -6,9 +6,9 @@
 #include <string>
 #include <vector>
 
-#include "server/metadata/image.hpp"
 #include "moldau/core/bytes.hpp"
 #include "moldau/core/result.hpp"
+#include "server/metadata/image.hpp"
 #include "server/raft/voters.hpp"
 
 namespace moldau::metadata {

@@ -11,10 +11,10 @@
 #include <string_view>
 #include <vector>
 
-#include "server/metadata/cow.hpp"
 #include "moldau/core/ids.hpp"
 #include "moldau/core/result.hpp"
 #include "moldau/core/topic_partition.hpp"
+#include "server/metadata/cow.hpp"
 
 namespace moldau::metadata {
 

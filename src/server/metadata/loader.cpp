@@ -4,11 +4,11 @@
 
 #include <utility>
 
-#include "server/metadata/records.hpp"
-#include "server/raft/batches.hpp"
 #include "core/wire/metadata/abort_transaction_record.hpp"
 #include "core/wire/metadata/begin_transaction_record.hpp"
 #include "core/wire/metadata/end_transaction_record.hpp"
+#include "server/metadata/records.hpp"
+#include "server/raft/batches.hpp"
 
 namespace moldau::metadata {
 

@@ -7,10 +7,10 @@
 #include <string>
 #include <vector>
 
-#include "server/metadata/changes.hpp"
-#include "server/metadata/image.hpp"
 #include "moldau/core/bytes.hpp"
 #include "moldau/core/result.hpp"
+#include "server/metadata/changes.hpp"
+#include "server/metadata/image.hpp"
 #include "server/raft/snapshot.hpp"
 
 namespace moldau::metadata {

@@ -4,8 +4,8 @@
 #include <optional>
 #include <span>
 
-#include "server/metadata/replica_report.hpp"
 #include "moldau/core/ids.hpp"
+#include "server/metadata/replica_report.hpp"
 
 namespace moldau::metadata {
 

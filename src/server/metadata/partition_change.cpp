@@ -4,8 +4,8 @@
 #include <utility>
 
 #include "core/base/assert.hpp"
-#include "server/metadata/records.hpp"
 #include "core/wire/metadata/partition_change_record.hpp"
+#include "server/metadata/records.hpp"
 
 namespace moldau::metadata {
 

@@ -5,11 +5,11 @@
 #include <optional>
 #include <vector>
 
+#include "moldau/core/bytes.hpp"
+#include "moldau/core/ids.hpp"
 #include "server/metadata/image.hpp"
 #include "server/metadata/log_comparison.hpp"
 #include "server/metadata/reassignment.hpp"
-#include "moldau/core/bytes.hpp"
-#include "moldau/core/ids.hpp"
 
 namespace moldau::metadata {
 

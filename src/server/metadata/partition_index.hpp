@@ -4,9 +4,9 @@
 #include <map>
 #include <vector>
 
+#include "moldau/core/ids.hpp"
 #include "server/metadata/changes.hpp"
 #include "server/metadata/image.hpp"
-#include "moldau/core/ids.hpp"
 
 namespace moldau::metadata {
 

@@ -2,8 +2,8 @@
 
 #include <cstdint>
 
-#include "server/metadata/image.hpp"
 #include "moldau/core/bytes.hpp"
+#include "server/metadata/image.hpp"
 
 namespace moldau::metadata {
 

@@ -7,9 +7,9 @@
 #include <string>
 #include <vector>
 
-#include "server/metadata/image.hpp"
 #include "moldau/core/ids.hpp"
 #include "moldau/core/result.hpp"
+#include "server/metadata/image.hpp"
 
 namespace moldau::metadata {
 

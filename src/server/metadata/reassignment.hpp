@@ -5,8 +5,8 @@
 #include <cstdint>
 #include <vector>
 
-#include "server/metadata/image.hpp"
 #include "moldau/core/ids.hpp"
+#include "server/metadata/image.hpp"
 
 namespace moldau::metadata {
 

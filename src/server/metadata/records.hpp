@@ -5,9 +5,9 @@
 
 #include "core/base/assert.hpp"
 #include "core/bytes/varint.hpp"
+#include "core/wire/writer.hpp"
 #include "moldau/core/bytes.hpp"
 #include "moldau/core/result.hpp"
-#include "core/wire/writer.hpp"
 
 namespace moldau::metadata {
 

@@ -3,10 +3,10 @@
 #include <algorithm>
 #include <utility>
 
-#include "server/metadata/image.hpp"
-#include "server/metadata/records.hpp"
 #include "core/wire/reader.hpp"
 #include "core/wire/writer.hpp"
+#include "server/metadata/image.hpp"
+#include "server/metadata/records.hpp"
 
 namespace moldau::metadata {
 namespace {

@@ -5,8 +5,8 @@
 #include <vector>
 
 #include "core/config/broker_config.hpp"
-#include "server/metadata/image.hpp"
 #include "moldau/core/result.hpp"
+#include "server/metadata/image.hpp"
 
 namespace moldau::metadata {
 

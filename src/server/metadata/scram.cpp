@@ -5,13 +5,13 @@
 #include <utility>
 
 #include "core/base/assert.hpp"
-#include "server/metadata/controller.hpp"
-#include "server/metadata/records.hpp"
 #include "core/wire/arena.hpp"
 #include "core/wire/metadata/remove_user_scram_credential_record.hpp"
 #include "core/wire/metadata/user_scram_credential_record.hpp"
 #include "core/wire/protocol/alter_user_scram_credentials_request.hpp"
 #include "core/wire/protocol/alter_user_scram_credentials_response.hpp"
+#include "server/metadata/controller.hpp"
+#include "server/metadata/records.hpp"
 
 namespace moldau::metadata {
 namespace {

@@ -4,8 +4,8 @@
 #include <optional>
 #include <string_view>
 
-#include "moldau/core/bytes.hpp"
 #include "core/security/sasl/scram_keys.hpp"
+#include "moldau/core/bytes.hpp"
 
 namespace moldau::metadata {
 

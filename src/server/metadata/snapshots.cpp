@@ -4,9 +4,6 @@
 #include <utility>
 
 #include "core/bytes/endian.hpp"
-#include "server/metadata/partition_records.hpp"
-#include "server/metadata/records.hpp"
-#include "server/metadata/remote_log.hpp"
 #include "core/wire/metadata/access_control_entry_record.hpp"
 #include "core/wire/metadata/client_quota_record.hpp"
 #include "core/wire/metadata/config_record.hpp"
@@ -18,6 +15,9 @@
 #include "core/wire/metadata/register_controller_record.hpp"
 #include "core/wire/metadata/topic_record.hpp"
 #include "core/wire/metadata/user_scram_credential_record.hpp"
+#include "server/metadata/partition_records.hpp"
+#include "server/metadata/records.hpp"
+#include "server/metadata/remote_log.hpp"
 
 namespace moldau::metadata {
 

@@ -6,8 +6,8 @@
 #include <string_view>
 #include <vector>
 
-#include "server/metadata/image.hpp"
 #include "moldau/core/bytes.hpp"
+#include "server/metadata/image.hpp"
 #include "server/raft/control_state.hpp"
 #include "server/raft/snapshot.hpp"
 

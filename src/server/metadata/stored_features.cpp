@@ -5,10 +5,10 @@
 
 #include <vector>
 
-#include "server/metadata/format.hpp"
-#include "server/metadata/records.hpp"
 #include "core/wire/metadata/feature_level_record.hpp"
 #include "core/wire/reader.hpp"
+#include "server/metadata/format.hpp"
+#include "server/metadata/records.hpp"
 
 namespace moldau::metadata {
 

@@ -7,11 +7,11 @@
 #include "core/base/topic_name.hpp"
 #include "core/values/base64.hpp"
 #include "core/values/json.hpp"
+#include "core/wire/record_control.hpp"
+#include "moldau/connect/utf8.hpp"
 #include "server/metadata/records.hpp"
 #include "server/metadata/remote_log.hpp"
-#include "moldau/connect/utf8.hpp"
 #include "server/offline/describe_values.hpp"
-#include "core/wire/record_control.hpp"
 
 namespace moldau::offline {
 
@@ -121,12 +121,12 @@ bool is_text(std::string_view bytes) {
 }
 
 void put_text(std::string& out, std::string_view text) {
-  data::append_json_string(out, text);
+  values::append_json_string(out, text);
 }
 
 void put_base64(std::string& out, bytes_view bytes) {
   out += '"';
-  data::append_base64(out, bytes);
+  values::append_base64(out, bytes);
   out += '"';
 }
 

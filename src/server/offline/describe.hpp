@@ -5,9 +5,9 @@
 #include <string>
 #include <string_view>
 
+#include "core/wire/reader.hpp"
 #include "moldau/core/record.hpp"
 #include "moldau/core/result.hpp"
-#include "core/wire/reader.hpp"
 
 namespace moldau::offline {
 

@@ -6,10 +6,10 @@
 #include <string_view>
 #include <vector>
 
+#include "core/wire/primitives.hpp"
 #include "moldau/core/errc.hpp"
 #include "moldau/core/ids.hpp"
 #include "server/offline/describe.hpp"
-#include "core/wire/primitives.hpp"
 
 /// What generated descriptions stand on: values as JSON.
 namespace moldau::offline {

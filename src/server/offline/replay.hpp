@@ -4,8 +4,8 @@
 #include <string>
 #include <vector>
 
-#include "moldau/core/result.hpp"
 #include "core/rt/file.hpp"
+#include "moldau/core/result.hpp"
 #include "server/storage/journal/restore.hpp"
 
 namespace moldau::offline {

@@ -4,9 +4,9 @@
 #include <functional>
 #include <string>
 
-#include "moldau/core/result.hpp"
 #include "core/rt/file.hpp"
 #include "core/wire/record_batch.hpp"
+#include "moldau/core/result.hpp"
 
 namespace moldau::offline {
 

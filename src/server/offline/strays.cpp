@@ -3,10 +3,10 @@
 #include <string_view>
 #include <utility>
 
+#include "core/wire/record_batch.hpp"
 #include "server/offline/segment_walk.hpp"
 #include "server/storage/file_names.hpp"
 #include "server/storage/log_recovery.hpp"
-#include "core/wire/record_batch.hpp"
 
 namespace moldau::offline {
 namespace {

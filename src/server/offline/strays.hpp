@@ -5,10 +5,10 @@
 #include <string>
 #include <vector>
 
+#include "core/rt/file.hpp"
 #include "moldau/core/ids.hpp"
 #include "moldau/core/result.hpp"
 #include "moldau/core/topic_partition.hpp"
-#include "core/rt/file.hpp"
 
 namespace moldau::offline {
 

@@ -9,13 +9,13 @@
 #include <optional>
 
 #include "core/bytes/endian.hpp"
+#include "core/wire/record_batch.hpp"
+#include "core/wire/record_reader.hpp"
 #include "server/offline/segment_walk.hpp"
 #include "server/offline/verify_producers.hpp"
 #include "server/storage/file_names.hpp"
 #include "server/storage/journal/replay.hpp"
 #include "server/storage/segment_inventory.hpp"
-#include "core/wire/record_batch.hpp"
-#include "core/wire/record_reader.hpp"
 
 namespace moldau::offline {
 

@@ -5,8 +5,8 @@
 #include <string>
 #include <vector>
 
-#include "moldau/core/result.hpp"
 #include "core/rt/file.hpp"
+#include "moldau/core/result.hpp"
 
 namespace moldau::offline {
 

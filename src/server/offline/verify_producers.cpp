@@ -6,11 +6,11 @@
 #include <utility>
 
 #include "core/bytes/endian.hpp"
+#include "core/wire/record_control.hpp"
+#include "core/wire/record_reader.hpp"
 #include "server/storage/file_names.hpp"
 #include "server/storage/producer_state.hpp"
 #include "server/storage/txn_index.hpp"
-#include "core/wire/record_control.hpp"
-#include "core/wire/record_reader.hpp"
 
 namespace moldau::offline {
 

@@ -7,11 +7,11 @@
 #include <unordered_map>
 #include <vector>
 
+#include "core/rt/file.hpp"
+#include "core/wire/record_batch.hpp"
 #include "moldau/core/bytes.hpp"
 #include "moldau/core/ids.hpp"
 #include "server/offline/verify.hpp"
-#include "core/rt/file.hpp"
-#include "core/wire/record_batch.hpp"
 
 namespace moldau::storage {
 class producer_state;

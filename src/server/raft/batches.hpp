@@ -7,13 +7,13 @@
 #include <vector>
 
 #include "core/base/assert.hpp"
+#include "core/wire/record_batch.hpp"
+#include "core/wire/record_control.hpp"
+#include "core/wire/writer.hpp"
 #include "moldau/core/bytes.hpp"
 #include "moldau/core/ids.hpp"
 #include "moldau/core/record.hpp"
 #include "moldau/core/result.hpp"
-#include "core/wire/record_batch.hpp"
-#include "core/wire/record_control.hpp"
-#include "core/wire/writer.hpp"
 
 namespace moldau::raft {
 

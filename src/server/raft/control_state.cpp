@@ -4,10 +4,10 @@
 
 #include <algorithm>
 
-#include "server/raft/batches.hpp"
 #include "core/wire/protocol/kraft_version_record.hpp"
 #include "core/wire/protocol/voters_record.hpp"
 #include "core/wire/reader.hpp"
+#include "server/raft/batches.hpp"
 
 namespace moldau::raft {
 

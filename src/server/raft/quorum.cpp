@@ -9,12 +9,12 @@
 #include <utility>
 
 #include "core/base/topic_name.hpp"
-#include "server/raft/batches.hpp"
 #include "core/wire/arena.hpp"
 #include "core/wire/protocol/describe_quorum_request.hpp"
 #include "core/wire/protocol/describe_quorum_response.hpp"
 #include "core/wire/protocol/kraft_version_record.hpp"
 #include "core/wire/protocol/voters_record.hpp"
+#include "server/raft/batches.hpp"
 
 namespace moldau::raft {
 namespace {

@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "core/wire/record_batch.hpp"
 #include "moldau/core/bytes.hpp"
 #include "moldau/core/ids.hpp"
 #include "moldau/core/result.hpp"
@@ -17,7 +18,6 @@
 #include "server/raft/quorum_state.hpp"
 #include "server/raft/refill_guard.hpp"
 #include "server/raft/voters.hpp"
-#include "core/wire/record_batch.hpp"
 
 namespace moldau::wire {
 class arena;

@@ -3,9 +3,9 @@
 #include <limits>
 #include <utility>
 
+#include "core/wire/protocol/leader_change_message.hpp"
 #include "server/raft/batches.hpp"
 #include "server/raft/quorum.hpp"
-#include "core/wire/protocol/leader_change_message.hpp"
 
 namespace moldau::raft {
 namespace {

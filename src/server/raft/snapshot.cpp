@@ -7,12 +7,12 @@
 #include <span>
 #include <utility>
 
-#include "server/raft/batches.hpp"
 #include "core/wire/protocol/kraft_version_record.hpp"
 #include "core/wire/protocol/snapshot_footer_record.hpp"
 #include "core/wire/protocol/snapshot_header_record.hpp"
 #include "core/wire/protocol/voters_record.hpp"
 #include "core/wire/reader.hpp"
+#include "server/raft/batches.hpp"
 
 namespace moldau::raft {
 

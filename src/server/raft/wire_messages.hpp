@@ -3,14 +3,14 @@
 #include <optional>
 #include <string_view>
 
-#include "moldau/core/result.hpp"
-#include "server/raft/quorum_messages.hpp"
 #include "core/wire/protocol/begin_quorum_epoch_request.hpp"
 #include "core/wire/protocol/begin_quorum_epoch_response.hpp"
 #include "core/wire/protocol/end_quorum_epoch_request.hpp"
 #include "core/wire/protocol/end_quorum_epoch_response.hpp"
 #include "core/wire/protocol/vote_request.hpp"
 #include "core/wire/protocol/vote_response.hpp"
+#include "moldau/core/result.hpp"
+#include "server/raft/quorum_messages.hpp"
 
 namespace moldau::raft {
 

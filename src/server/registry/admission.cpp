@@ -6,10 +6,10 @@
 #include <ranges>
 #include <set>
 
-#include "core/values/json.hpp"
-#include "moldau/connect/config.hpp"
 #include "core/schema/avro_types.hpp"
 #include "core/schema/definitions.hpp"
+#include "core/values/json.hpp"
+#include "moldau/connect/config.hpp"
 
 namespace moldau::registry {
 
@@ -41,7 +41,7 @@ std::string find_invalid_namespace(const value& type) {
 
 std::set<std::string> top_level_fields(const offered_schema& offer) {
   if (offer.given.type == schema::format::protobuf) return {offer.layout.fields.begin(), offer.layout.fields.end()};
-  const value json = data::parse_json(offer.canonical.text).value_or(value());
+  const value json = values::parse_json(offer.canonical.text).value_or(value());
   std::set<std::string> out;
   if (offer.given.type == schema::format::avro) {
     for (const value& each : json["fields"].items()) out.emplace(each["name"].text());
@@ -115,7 +115,7 @@ api_result<void> check_new_schema(const store& state, const std::string& subject
   }
   // Releases up to 0.5 took any namespace, and running producers depend on that. So this check is off by default.
   if (validates.boolean() && offer.given.type == schema::format::avro) {
-    const std::string space = find_invalid_namespace(data::parse_json(offer.canonical.text).value_or(value()));
+    const std::string space = find_invalid_namespace(values::parse_json(offer.canonical.text).value_or(value()));
     if (!space.empty()) return invalid(fmt::format("'{}' isn't a valid namespace", space));
   }
   if (effective_setting(state, subject, "validateFields").boolean() && offer.given.type == schema::format::json) {

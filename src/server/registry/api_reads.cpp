@@ -4,11 +4,11 @@
 #include <map>
 #include <set>
 
-#include "moldau/connect/config.hpp"
-#include "server/registry/admission.hpp"
 #include "core/schema/definitions.hpp"
 #include "core/schema/formats/variants.hpp"
 #include "core/wire/decompression_limit.hpp"
+#include "moldau/connect/config.hpp"
+#include "server/registry/admission.hpp"
 
 namespace moldau::registry {
 

@@ -5,9 +5,9 @@
 #include <array>
 #include <utility>
 
+#include "core/schema/definitions.hpp"
 #include "moldau/connect/config.hpp"
 #include "server/registry/requests.hpp"
-#include "core/schema/definitions.hpp"
 
 namespace moldau::registry {
 

@@ -5,8 +5,8 @@
 #include <optional>
 #include <utility>
 
-#include "server/registry/admission.hpp"
 #include "core/schema/definitions.hpp"
+#include "server/registry/admission.hpp"
 
 namespace moldau::registry {
 

@@ -1,15 +1,15 @@
 #include "server/registry/audited_changes.hpp"
 
-#include "core/values/json.hpp"
 #include "core/schema/definitions.hpp"
 #include "core/security/audit/event.hpp"
+#include "core/values/json.hpp"
 
 namespace moldau::registry {
 namespace {
 
 std::optional<std::string> audited_config(const connect::value& config) {
   if (config.is_null()) return std::nullopt;
-  std::string text = data::to_json(config);
+  std::string text = values::to_json(config);
   // Metadata lists its secret properties under this name.
   return text.contains("\"sensitive\"") ? std::string("[hidden]") : text;
 }
@@ -19,8 +19,8 @@ std::optional<std::string> audited_config(const connect::value& config) {
 std::vector<audited_change> describe_changes(const store& before, const std::vector<log_record>& records) {
   std::vector<audited_change> out;
   for (const log_record& record : records) {
-    const connect::value key = data::parse_json(record.key).value_or(connect::value());
-    const connect::value json = data::parse_json(record.value.value_or("")).value_or(connect::value());
+    const connect::value key = values::parse_json(record.key).value_or(connect::value());
+    const connect::value json = values::parse_json(record.value.value_or("")).value_or(connect::value());
     const std::string_view type = key["keytype"].text();
     audited_change one{.action = std::string(type)};
     if (!key["subject"].is_null()) one.subject = key["subject"].text();

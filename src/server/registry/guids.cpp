@@ -8,8 +8,8 @@
 #include <set>
 
 #include "core/base/assert.hpp"
-#include "core/values/base64.hpp"
 #include "core/schema/definitions.hpp"
+#include "core/values/base64.hpp"
 
 namespace moldau::registry {
 
@@ -91,7 +91,7 @@ std::optional<std::string> parse_guid(std::string_view text) {
 }
 
 std::optional<std::string> guid_from_base64(std::string_view text) {
-  const auto digest = data::from_base64(text);
+  const auto digest = values::from_base64(text);
   if (!digest || digest->size() != guid_bytes) return std::nullopt;
   return format_guid(*digest);
 }

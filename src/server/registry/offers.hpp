@@ -5,8 +5,8 @@
 #include <string>
 #include <vector>
 
-#include "server/registry/requests.hpp"
 #include "core/schema/formats/protobuf_forms.hpp"
+#include "server/registry/requests.hpp"
 
 /// The schema in a request's body, and the stored versions that it matches.
 namespace moldau::registry {

@@ -2,8 +2,8 @@
 
 #include <fmt/format.h>
 
-#include "core/values/json.hpp"
 #include "core/schema/definitions.hpp"
+#include "core/values/json.hpp"
 
 namespace moldau::registry {
 
@@ -12,7 +12,7 @@ using connect::value;
 namespace {
 
 std::string scope_key(std::string_view key_type, const scope& of) {
-  return data::to_json(value::map({{"keytype", key_type}, {"subject", of ? value(*of) : value()}, {"magic", 0}}));
+  return values::to_json(value::map({{"keytype", key_type}, {"subject", of ? value(*of) : value()}, {"magic", 0}}));
 }
 
 }  // namespace
@@ -27,7 +27,7 @@ std::vector<value::entry> version_members(const stored_version& of) {
 
 log_record version_tombstone(const stored_version& of) {
   const value key = value::map({{"keytype", "SCHEMA"}, {"subject", of.subject}, {"version", of.version}, {"magic", 1}});
-  return {.key = data::to_json(key), .value = std::nullopt};
+  return {.key = values::to_json(key), .value = std::nullopt};
 }
 
 log_record version_record(const stored_version& of) {
@@ -36,22 +36,22 @@ log_record version_record(const stored_version& of) {
   if (!of.other_guids.empty()) {
     members.emplace_back("otherGuids", value::array(std::vector<value>(of.other_guids.begin(), of.other_guids.end())));
   }
-  return {.key = version_tombstone(of).key, .value = data::to_json(value::map(members))};
+  return {.key = version_tombstone(of).key, .value = values::to_json(value::map(members))};
 }
 
 log_record delete_subject_record(const std::string& subject, std::int32_t last_version) {
   return {.key = scope_key("DELETE_SUBJECT", subject),
-          .value = data::to_json(value::map({{"subject", subject}, {"version", last_version}}))};
+          .value = values::to_json(value::map({{"subject", subject}, {"version", last_version}}))};
 }
 
 log_record config_record(const scope& of, const value& config) {
   return {.key = scope_key("CONFIG", of),
-          .value = config.is_null() ? std::nullopt : std::optional(data::to_json(config))};
+          .value = config.is_null() ? std::nullopt : std::optional(values::to_json(config))};
 }
 
 log_record mode_record(const scope& of, std::optional<std::string_view> mode) {
   return {.key = scope_key("MODE", of),
-          .value = mode ? std::optional(data::to_json(value::map({{"mode", *mode}}))) : std::nullopt};
+          .value = mode ? std::optional(values::to_json(value::map({{"mode", *mode}}))) : std::nullopt};
 }
 
 log_record highest_id_record(std::int32_t id, std::optional<std::int64_t> copied_ms) {

@@ -20,7 +20,7 @@ constexpr std::size_t subject_bytes_max = 1000;
 }  // namespace
 
 api_reply json_reply(const value& body, std::vector<log_record> records) {
-  return {.body = data::to_json(body), .records = std::move(records)};
+  return {.body = values::to_json(body), .records = std::move(records)};
 }
 
 bool query_flag(const http::request& request, std::string_view name) {
@@ -32,7 +32,7 @@ bool is_from_go(const http::request& request) {
 }
 
 api_result<value> body_object(const http::request& request) {
-  auto json = data::parse_json(request.body);
+  auto json = values::parse_json(request.body);
   if (json && json->kind() == connect::value_kind::map) return *std::move(json);
   return refuse(api_code::bad_request, "The request's body must be a JSON object");
 }

@@ -8,12 +8,12 @@
 #include <string>
 #include <vector>
 
-#include "moldau/core/ids.hpp"
-#include "moldau/core/result.hpp"
 #include "core/peer/connection.hpp"
-#include "server/registry/records.hpp"
 #include "core/rt/task.hpp"
 #include "core/rt/world.hpp"
+#include "moldau/core/ids.hpp"
+#include "moldau/core/result.hpp"
+#include "server/registry/records.hpp"
 
 namespace moldau::registry {
 

@@ -6,13 +6,13 @@
 #include <chrono>
 #include <utility>
 
-#include "core/values/json.hpp"
 #include "core/http/response_metrics.hpp"
+#include "core/schema/limits.hpp"
+#include "core/security/basic_login.hpp"
+#include "core/values/json.hpp"
 #include "moldau/connect/config.hpp"
 #include "server/registry/requests.hpp"
 #include "server/registry/rights.hpp"
-#include "core/schema/limits.hpp"
-#include "core/security/basic_login.hpp"
 
 namespace moldau::registry {
 namespace {
@@ -26,7 +26,7 @@ constexpr auto barrier_interval = std::chrono::milliseconds(50);
 
 http::response failure_response(int code, std::string_view message) {
   std::string body = fmt::format(R"({{"error_code":{},"message":)", code);
-  data::append_json_string(body, message);
+  values::append_json_string(body, message);
   return {
       .status = code >= 1000 ? code / 100 : code, .content_type = std::string(response_media_type), .body = body + "}"};
 }

@@ -11,12 +11,12 @@
 #include "core/base/metrics.hpp"
 #include "core/http/client.hpp"
 #include "core/http/server.hpp"
+#include "core/security/audit/http_events.hpp"
+#include "core/security/basic_auth.hpp"
 #include "server/registry/api.hpp"
 #include "server/registry/registrations.hpp"
 #include "server/registry/schema_topic.hpp"
 #include "server/registry/store.hpp"
-#include "core/security/audit/http_events.hpp"
-#include "core/security/basic_auth.hpp"
 #include "server/storage/async_mutex.hpp"
 
 namespace moldau::registry {

@@ -6,9 +6,9 @@
 #include <tuple>
 #include <utility>
 
-#include "core/values/json.hpp"
 #include "core/schema/definitions.hpp"
 #include "core/schema/formats/protobuf_forms.hpp"
+#include "core/values/json.hpp"
 
 namespace moldau::registry {
 
@@ -49,8 +49,8 @@ schema::definition comparable_definition(const schema::parsed_schema& parsed, st
 }
 
 result<void> store::apply(const log_record& record) {
-  const value key = data::parse_json(record.key).value_or(value());
-  const value json = data::parse_json(record.value.value_or("")).value_or(value());
+  const value key = values::parse_json(record.key).value_or(value());
+  const value json = values::parse_json(record.value.value_or("")).value_or(value());
   const std::string_view type = key["keytype"].text();
   if (type == "NOOP") {
     highest_id_ = std::max(highest_id_, schema::read_count(json["highestId"]).value_or(0));

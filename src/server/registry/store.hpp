@@ -9,10 +9,10 @@
 #include <utility>
 #include <vector>
 
+#include "core/schema/formats/parsed_schema.hpp"
 #include "moldau/core/result.hpp"
 #include "server/registry/guids.hpp"
 #include "server/registry/records.hpp"
-#include "core/schema/formats/parsed_schema.hpp"
 
 namespace moldau::registry {
 

@@ -6,8 +6,8 @@
 #include <algorithm>
 
 #include "core/base/assert.hpp"
-#include "server/metadata/remote_log.hpp"
 #include "core/wire/record_batch.hpp"
+#include "server/metadata/remote_log.hpp"
 
 namespace moldau::replica {
 namespace {

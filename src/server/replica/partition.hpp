@@ -8,16 +8,16 @@
 #include <utility>
 #include <vector>
 
-#include "moldau/core/bytes.hpp"
-#include "moldau/core/ids.hpp"
-#include "moldau/core/result.hpp"
-#include "moldau/core/topic_partition.hpp"
-#include "server/replica/leadership.hpp"
 #include "core/rt/callback_list.hpp"
 #include "core/rt/completion.hpp"
 #include "core/rt/event.hpp"
 #include "core/rt/task.hpp"
 #include "core/rt/world.hpp"
+#include "moldau/core/bytes.hpp"
+#include "moldau/core/ids.hpp"
+#include "moldau/core/result.hpp"
+#include "moldau/core/topic_partition.hpp"
+#include "server/replica/leadership.hpp"
 #include "server/storage/async_mutex.hpp"
 #include "server/storage/log.hpp"
 #include "server/storage/offset_gate.hpp"

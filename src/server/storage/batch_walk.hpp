@@ -3,12 +3,12 @@
 #include <cstdint>
 #include <optional>
 
+#include "core/rt/file.hpp"
+#include "core/wire/record_batch.hpp"
 #include "moldau/core/bytes.hpp"
 #include "moldau/core/ids.hpp"
 #include "moldau/core/result.hpp"
-#include "core/rt/file.hpp"
 #include "server/storage/offset_index.hpp"
-#include "core/wire/record_batch.hpp"
 
 namespace moldau::storage {
 

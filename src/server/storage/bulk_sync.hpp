@@ -4,9 +4,9 @@
 #include <span>
 #include <string>
 
-#include "moldau/core/result.hpp"
 #include "core/rt/file.hpp"
 #include "core/rt/file_system_sync.hpp"
+#include "moldau/core/result.hpp"
 
 namespace moldau::storage {
 

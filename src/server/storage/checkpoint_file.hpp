@@ -6,10 +6,10 @@
 #include <string_view>
 #include <vector>
 
+#include "core/rt/file.hpp"
 #include "moldau/core/ids.hpp"
 #include "moldau/core/result.hpp"
 #include "moldau/core/topic_partition.hpp"
-#include "core/rt/file.hpp"
 
 namespace moldau::storage {
 

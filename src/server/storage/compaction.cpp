@@ -6,15 +6,15 @@
 #include <array>
 #include <limits>
 
-#include "server/storage/batch_walk.hpp"
-#include "server/storage/file_names.hpp"
-#include "server/storage/folder_scan.hpp"
-#include "server/storage/locate.hpp"
 #include "core/wire/batch_builder.hpp"
 #include "core/wire/batch_rewriter.hpp"
 #include "core/wire/record_control.hpp"
 #include "core/wire/record_reader.hpp"
 #include "core/wire/record_scanner.hpp"
+#include "server/storage/batch_walk.hpp"
+#include "server/storage/file_names.hpp"
+#include "server/storage/folder_scan.hpp"
+#include "server/storage/locate.hpp"
 
 namespace moldau::storage {
 

@@ -9,15 +9,15 @@
 #include <unordered_map>
 #include <vector>
 
-#include "moldau/core/result.hpp"
 #include "core/rt/file.hpp"
+#include "core/wire/compression.hpp"
+#include "core/wire/record_batch.hpp"
+#include "moldau/core/result.hpp"
 #include "server/storage/cleaner_throttle.hpp"
 #include "server/storage/log_options.hpp"
 #include "server/storage/offset_map.hpp"
 #include "server/storage/segment.hpp"
 #include "server/storage/txn_index.hpp"
-#include "core/wire/compression.hpp"
-#include "core/wire/record_batch.hpp"
 
 namespace moldau::storage {
 

@@ -3,8 +3,8 @@
 #include <string>
 
 #include "core/base/log.hpp"
-#include "moldau/core/result.hpp"
 #include "core/rt/file.hpp"
+#include "moldau/core/result.hpp"
 #include "server/storage/checkpoint_file.hpp"
 
 namespace moldau::storage {

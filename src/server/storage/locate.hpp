@@ -4,10 +4,10 @@
 #include <memory>
 #include <optional>
 
-#include "moldau/core/ids.hpp"
-#include "moldau/core/result.hpp"
 #include "core/rt/file.hpp"
 #include "core/rt/world.hpp"
+#include "moldau/core/ids.hpp"
+#include "moldau/core/result.hpp"
 #include "server/storage/segment.hpp"
 
 namespace moldau::storage {

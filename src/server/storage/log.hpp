@@ -14,15 +14,15 @@
 #include <utility>
 #include <vector>
 
-#include "moldau/core/bytes.hpp"
-#include "moldau/core/ids.hpp"
-#include "moldau/core/result.hpp"
-#include "moldau/core/topic_partition.hpp"
 #include "core/rt/owning_core.hpp"
 #include "core/rt/spawn.hpp"
 #include "core/rt/task.hpp"
 #include "core/rt/transport.hpp"
 #include "core/rt/world.hpp"
+#include "moldau/core/bytes.hpp"
+#include "moldau/core/ids.hpp"
+#include "moldau/core/result.hpp"
+#include "moldau/core/topic_partition.hpp"
 #include "server/storage/async_mutex.hpp"
 #include "server/storage/epoch_cache.hpp"
 #include "server/storage/log_integrity.hpp"

@@ -3,9 +3,9 @@
 #include <limits>
 
 #include "core/base/assert.hpp"
+#include "core/wire/record_batch.hpp"
 #include "server/storage/log.hpp"
 #include "server/storage/segment.hpp"
-#include "core/wire/record_batch.hpp"
 
 namespace moldau::storage {
 

@@ -6,9 +6,9 @@
 #include <utility>
 #include <vector>
 
+#include "core/rt/file.hpp"
 #include "moldau/core/ids.hpp"
 #include "moldau/core/result.hpp"
-#include "core/rt/file.hpp"
 #include "server/storage/log.hpp"
 
 namespace moldau::storage {

@@ -7,9 +7,9 @@
 #include <vector>
 
 #include "core/bytes/endian.hpp"
+#include "core/wire/record_batch.hpp"
 #include "server/storage/file_names.hpp"
 #include "server/storage/recovery/batch_pieces.hpp"
-#include "core/wire/record_batch.hpp"
 
 namespace moldau::storage {
 namespace {

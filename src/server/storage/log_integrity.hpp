@@ -3,8 +3,8 @@
 #include <cstdint>
 #include <string>
 
-#include "moldau/core/result.hpp"
 #include "core/rt/file.hpp"
+#include "moldau/core/result.hpp"
 
 namespace moldau::storage {
 

@@ -1,10 +1,10 @@
 #include <algorithm>
 
+#include "core/wire/record_search.hpp"
 #include "server/storage/batch_walk.hpp"
 #include "server/storage/locate.hpp"
 #include "server/storage/log.hpp"
 #include "server/storage/segment.hpp"
-#include "core/wire/record_search.hpp"
 
 namespace moldau::storage {
 

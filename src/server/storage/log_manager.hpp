@@ -11,14 +11,14 @@
 #include <unordered_map>
 #include <vector>
 
-#include "moldau/core/ids.hpp"
-#include "moldau/core/result.hpp"
-#include "moldau/core/topic_partition.hpp"
 #include "core/rt/event.hpp"
 #include "core/rt/host_disks.hpp"
 #include "core/rt/spawn.hpp"
 #include "core/rt/task.hpp"
 #include "core/rt/world.hpp"
+#include "moldau/core/ids.hpp"
+#include "moldau/core/result.hpp"
+#include "moldau/core/topic_partition.hpp"
 #include "server/storage/checkpoint_file.hpp"
 #include "server/storage/directory_checkpoints.hpp"
 #include "server/storage/log.hpp"

@@ -6,8 +6,8 @@
 #include <vector>
 
 #include "core/base/log.hpp"
-#include "moldau/core/result.hpp"
 #include "core/rt/file.hpp"
+#include "moldau/core/result.hpp"
 #include "server/storage/epoch_cache.hpp"
 #include "server/storage/log.hpp"
 #include "server/storage/log_summary.hpp"

@@ -5,9 +5,9 @@
 #include <optional>
 #include <utility>
 
+#include "core/rt/world.hpp"
 #include "moldau/core/ids.hpp"
 #include "moldau/core/result.hpp"
-#include "core/rt/world.hpp"
 
 namespace moldau::storage {
 

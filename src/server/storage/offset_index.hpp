@@ -4,10 +4,10 @@
 #include <string>
 #include <vector>
 
+#include "core/rt/file.hpp"
 #include "moldau/core/bytes.hpp"
 #include "moldau/core/ids.hpp"
 #include "moldau/core/result.hpp"
-#include "core/rt/file.hpp"
 
 namespace moldau::storage {
 

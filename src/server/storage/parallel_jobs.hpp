@@ -3,9 +3,9 @@
 #include <cstddef>
 #include <functional>
 
-#include "moldau/core/result.hpp"
 #include "core/rt/task.hpp"
 #include "core/rt/world.hpp"
+#include "moldau/core/result.hpp"
 
 namespace moldau::storage {
 

@@ -8,10 +8,10 @@
 #include <unordered_map>
 #include <vector>
 
+#include "core/wire/record_batch.hpp"
 #include "moldau/core/bytes.hpp"
 #include "moldau/core/ids.hpp"
 #include "moldau/core/result.hpp"
-#include "core/wire/record_batch.hpp"
 
 namespace moldau::storage {
 

@@ -6,9 +6,9 @@
 #include <string>
 #include <vector>
 
+#include "core/rt/file.hpp"
 #include "moldau/core/ids.hpp"
 #include "moldau/core/result.hpp"
-#include "core/rt/file.hpp"
 #include "server/storage/segment.hpp"
 
 namespace moldau::storage {

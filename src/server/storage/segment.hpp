@@ -8,9 +8,9 @@
 #include <string>
 #include <vector>
 
+#include "core/rt/file.hpp"
 #include "moldau/core/ids.hpp"
 #include "moldau/core/result.hpp"
-#include "core/rt/file.hpp"
 #include "server/storage/file_names.hpp"
 #include "server/storage/offset_index.hpp"
 #include "server/storage/time_index.hpp"

@@ -5,9 +5,9 @@
 #include <string>
 #include <vector>
 
+#include "core/rt/file.hpp"
 #include "moldau/core/ids.hpp"
 #include "moldau/core/result.hpp"
-#include "core/rt/file.hpp"
 
 namespace moldau::storage {
 

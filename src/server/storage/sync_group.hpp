@@ -9,11 +9,11 @@
 #include <vector>
 
 #include "core/base/metrics.hpp"
-#include "moldau/core/result.hpp"
 #include "core/rt/event.hpp"
 #include "core/rt/spawn.hpp"
 #include "core/rt/task.hpp"
 #include "core/rt/world.hpp"
+#include "moldau/core/result.hpp"
 #include "server/storage/journal/format.hpp"
 #include "server/storage/log_options.hpp"
 #include "server/storage/unsynced_limit.hpp"

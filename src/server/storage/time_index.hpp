@@ -3,10 +3,10 @@
 #include <cstdint>
 #include <vector>
 
+#include "core/rt/file.hpp"
 #include "moldau/core/bytes.hpp"
 #include "moldau/core/ids.hpp"
 #include "moldau/core/result.hpp"
-#include "core/rt/file.hpp"
 #include "server/storage/offset_index.hpp"
 
 namespace moldau::storage {

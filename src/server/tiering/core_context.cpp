@@ -6,12 +6,12 @@
 #include <chrono>
 #include <utility>
 
-#include "server/broker/controller_call.hpp"
-#include "server/broker/long_poll.hpp"
 #include "core/bytes/crc32c.hpp"
-#include "server/tiering/object_keys.hpp"
 #include "core/wire/protocol/alter_partition_request.hpp"
 #include "core/wire/protocol/alter_partition_response.hpp"
+#include "server/broker/controller_call.hpp"
+#include "server/broker/long_poll.hpp"
+#include "server/tiering/object_keys.hpp"
 
 namespace moldau::tiering {
 namespace {

@@ -10,11 +10,11 @@
 #include <string_view>
 
 #include "core/base/metrics.hpp"
+#include "core/rt/callback_list.hpp"
+#include "core/rt/spawn.hpp"
 #include "server/broker/shard.hpp"
 #include "server/metadata/remote_log.hpp"
 #include "server/replica/partition.hpp"
-#include "core/rt/callback_list.hpp"
-#include "core/rt/spawn.hpp"
 #include "server/tiering/async_store.hpp"
 #include "server/tiering/chunk_receiver.hpp"
 #include "server/tiering/manifest.hpp"

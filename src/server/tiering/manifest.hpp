@@ -3,9 +3,9 @@
 #include <cstdint>
 #include <vector>
 
-#include "server/metadata/remote_log.hpp"
 #include "moldau/core/bytes.hpp"
 #include "moldau/core/result.hpp"
+#include "server/metadata/remote_log.hpp"
 #include "server/storage/txn_index.hpp"
 
 namespace moldau::tiering {

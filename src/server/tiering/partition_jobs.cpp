@@ -6,10 +6,10 @@
 #include <chrono>
 #include <utility>
 
-#include "server/broker/node_services.hpp"
-#include "server/broker/topic_view.hpp"
 #include "core/config/memory_plan.hpp"
 #include "core/values/backoff.hpp"
+#include "server/broker/node_services.hpp"
+#include "server/broker/topic_view.hpp"
 #include "server/storage/file_names.hpp"
 #include "server/tiering/forgotten_segments.hpp"
 #include "server/tiering/garbage.hpp"
@@ -105,7 +105,7 @@ rt::task<void> partition_jobs::run([[maybe_unused]] std::shared_ptr<partition_jo
     }
     update_gauges();
     which.is_due_again |= has_failed || done.value_or(false);
-    delay_ms = has_failed ? data::next_backoff_ms(delay_ms, first_retry_delay_ms, retry_delay_max_ms) : 0;
+    delay_ms = has_failed ? values::next_backoff_ms(delay_ms, first_retry_delay_ms, retry_delay_max_ms) : 0;
     const rt::time_point retry_at = core_.world().now() + std::chrono::milliseconds(delay_ms);
     if (has_failed) static_cast<void>(co_await core_.sleep_until(retry_at));
   }

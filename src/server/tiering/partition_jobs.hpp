@@ -8,8 +8,8 @@
 #include <string>
 
 #include "core/rt/event.hpp"
-#include "server/tiering/core_context.hpp"
 #include "core/wire/tiering_status.hpp"
+#include "server/tiering/core_context.hpp"
 
 namespace moldau::tiering {
 

@@ -6,9 +6,9 @@
 #include <tuple>
 #include <utility>
 
-#include "server/broker/wiring/read_log.hpp"
 #include "core/wire/record_batch.hpp"
 #include "core/wire/record_search.hpp"
+#include "server/broker/wiring/read_log.hpp"
 
 namespace moldau::tiering {
 namespace {

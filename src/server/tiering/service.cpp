@@ -4,15 +4,15 @@
 #include <map>
 #include <utility>
 
-#include "server/broker/node_services.hpp"
 #include "core/config/memory_plan.hpp"
+#include "core/wire/complete_start.hpp"
+#include "server/broker/node_services.hpp"
 #include "server/tiering/forgotten_segments.hpp"
 #include "server/tiering/garbage.hpp"
 #include "server/tiering/partition_jobs.hpp"
 #include "server/tiering/remote_reader.hpp"
 #include "server/tiering/untiered_uploads.hpp"
 #include "server/tiering/upload.hpp"
-#include "core/wire/complete_start.hpp"
 
 namespace moldau::tiering {
 namespace {

@@ -5,9 +5,9 @@
 #include <algorithm>
 
 #include "core/bytes/crc32c.hpp"
+#include "core/wire/record_batch.hpp"
 #include "server/storage/file_names.hpp"
 #include "server/tiering/object_keys.hpp"
-#include "core/wire/record_batch.hpp"
 
 namespace moldau::tiering {
 namespace {

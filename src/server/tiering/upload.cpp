@@ -6,9 +6,9 @@
 #include <chrono>
 #include <utility>
 
+#include "core/bytes/crc32c.hpp"
 #include "server/broker/node_services.hpp"
 #include "server/broker/topic_view.hpp"
-#include "core/bytes/crc32c.hpp"
 #include "server/storage/disk_scheduler.hpp"
 #include "server/storage/file_names.hpp"
 #include "server/tiering/garbage.hpp"

@@ -8,8 +8,8 @@
 #include <string>
 #include <string_view>
 
-#include "sql/query/engine.hpp"
 #include "sql/engine/planner.hpp"
+#include "sql/query/engine.hpp"
 
 namespace moldau::sql::duck {
 

@@ -63,7 +63,7 @@ std::string_view stored_bytes(const duckdb_v2_bytes& one) {
 void cut_nanoseconds(const cast_call& with) {
   cast_rows<std::int64_t>(with, type_kind::instant, [](column_buffer& to, std::int64_t count) {
     constexpr std::int64_t infinity = std::numeric_limits<std::int64_t>::max();
-    to.append_integer(count == infinity || count == -infinity ? count : data::floor_div(count, 1000));
+    to.append_integer(count == infinity || count == -infinity ? count : values::floor_div(count, 1000));
   });
 }
 

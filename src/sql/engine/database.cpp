@@ -4,7 +4,6 @@
 #include <optional>
 
 #include "moldau/connect/decimal.hpp"
-#include "sql/query/engine.hpp"
 #include "sql/engine/adapter.hpp"
 #include "sql/engine/batch_query.hpp"
 #include "sql/engine/casts.hpp"
@@ -15,6 +14,7 @@
 #include "sql/engine/statements.hpp"
 #include "sql/engine/table_functions.hpp"
 #include "sql/engine/vectors.hpp"
+#include "sql/query/engine.hpp"
 #include "sql/query/error_text.hpp"
 #include "sql/query/numbers.hpp"
 

@@ -3,8 +3,8 @@
 #include <string>
 #include <vector>
 
-#include "sql/query/column.hpp"
 #include "sql/engine/api.hpp"
+#include "sql/query/column.hpp"
 
 /// The argument `columns` of `topic`, `latest`, `lookup` and `tail`.
 namespace moldau::sql::duck {

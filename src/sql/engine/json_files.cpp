@@ -32,7 +32,7 @@ class document_stream {
     for (connect::value& one : out) {
       ++count_;
       if (one.is_null()) continue;
-      auto parsed = data::parse_json(one.text(), data::json_fractions::decimal);
+      auto parsed = values::parse_json(one.text(), values::json_fractions::decimal);
       if (!parsed)
         throw error{errc::invalid_request, fmt::format("JSON document {}: {}", count_, parsed.error().message)};
       one = *std::move(parsed);

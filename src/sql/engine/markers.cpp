@@ -8,9 +8,9 @@
 #include <vector>
 
 #include "core/values/json.hpp"
-#include "sql/query/column.hpp"
 #include "sql/engine/fallback_rules.hpp"
 #include "sql/engine/planning_types.hpp"
+#include "sql/query/column.hpp"
 
 namespace moldau::sql::duck {
 namespace {
@@ -268,7 +268,7 @@ class query_marker {
   /// The binder leaves only the operand in the plan, unless `moldau_text_type` chooses it.
   tree convert_text(const tree& operand, std::vector<tree> others, std::string_view target) {
     others.insert(others.begin(), operand);
-    if (data::to_json(tree::array(others)).size() > repeated_bytes_max) return operand;
+    if (values::to_json(tree::array(others)).size() > repeated_bytes_max) return operand;
     const tree type = with_arguments(syntax_.make("moldau_text_type(1)"), others);
     return syntax_.make(fmt::format("replace_type(replace_type(replace_type($1, NULL::{}, NULL::VARCHAR), "
                                     "NULL::VARCHAR, $2), NULL::{}, NULL::{})",

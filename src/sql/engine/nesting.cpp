@@ -29,7 +29,7 @@ bool is_nested_too_deeply(std::string_view text) {
       depths[1] = 0;
     } else if (text[i] == ']' || text[i] == '}') {
       depth = std::max(0, depth - 1);
-    } else if ((text[i] == '[' || text[i] == '{') && ++depth > data::json_depth_max) {
+    } else if ((text[i] == '[' || text[i] == '{') && ++depth > values::json_depth_max) {
       return true;
     }
   }
@@ -38,10 +38,10 @@ bool is_nested_too_deeply(std::string_view text) {
 
 void refuse_deep_text(std::string_view text) {
   const std::size_t first = text.find_first_not_of(" \t\r\n");
-  if (std::ssize(text) > data::json_depth_max && first != std::string_view::npos &&
+  if (std::ssize(text) > values::json_depth_max && first != std::string_view::npos &&
       std::string_view("[{\"").contains(text[first]) && is_nested_too_deeply(text))
     throw error{errc::invalid_request,
-                fmt::format("a text holds JSON that is nested more than {} levels deep", data::json_depth_max)};
+                fmt::format("a text holds JSON that is nested more than {} levels deep", values::json_depth_max)};
 }
 
 void run_nesting_check(duckdb_v2_scalar_function_exec_info_handle info, duckdb_v2_context_handle context,

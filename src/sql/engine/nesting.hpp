@@ -2,8 +2,8 @@
 
 #include <string>
 
-#include "sql/query/column_buffer.hpp"
 #include "sql/engine/api.hpp"
+#include "sql/query/column_buffer.hpp"
 
 /// Some of DuckDB's casts and functions recurse through JSON without a limit, and a stack overflow would end the
 /// process.

@@ -7,8 +7,8 @@
 #include <map>
 #include <utility>
 
-#include "sql/query/engine.hpp"
 #include "sql/engine/expression_tracer.hpp"
+#include "sql/query/engine.hpp"
 
 namespace moldau::sql::duck {
 namespace {

@@ -4,8 +4,8 @@
 #include <span>
 #include <string>
 
-#include "sql/query/engine.hpp"
 #include "sql/engine/api.hpp"
+#include "sql/query/engine.hpp"
 
 namespace moldau::sql::duck {
 

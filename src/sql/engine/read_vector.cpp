@@ -8,14 +8,14 @@ namespace moldau::sql::duck {
 namespace {
 
 using connect::value;
-using values = std::vector<value>;
+using value_list = std::vector<value>;
 
 /// Calls `convert(data, row)` for each row that isn't null.
 template <typename Stored, typename Convert>
-values convert_rows(duckdb_v2_vector_handle from, const Convert& convert) {
+value_list convert_rows(duckdb_v2_vector_handle from, const Convert& convert) {
   call(duckdb_v2_vector_flatten, from);
   const duckdb_v2_vector_view rows = get(duckdb_v2_vector_get_view, from);
-  values out(rows.count);
+  value_list out(rows.count);
   for (std::size_t row = 0; row < out.size(); ++row) {
     if (rows.validity == nullptr || ((rows.validity[row / 64] >> (row % 64)) & 1U) != 0) {
       out[row] = convert(static_cast<const Stored*>(rows.data), row);
@@ -25,13 +25,13 @@ values convert_rows(duckdb_v2_vector_handle from, const Convert& convert) {
 }
 
 template <typename Stored>
-values read_fixed(duckdb_v2_vector_handle from) {
+value_list read_fixed(duckdb_v2_vector_handle from) {
   return convert_rows<Stored>(from, [](const Stored* stored, std::size_t row) { return value(stored[row]); });
 }
 
 using text_converter = value (*)(std::string_view);
 
-values read_strings(duckdb_v2_vector_handle from, text_converter convert) {
+value_list read_strings(duckdb_v2_vector_handle from, text_converter convert) {
   return convert_rows<duckdb_v2_bytes>(from, [&](const duckdb_v2_bytes* strings, std::size_t row) {
     const auto& stored = strings[row].value;
     const std::size_t length = stored.inlined.length;
@@ -39,8 +39,8 @@ values read_strings(duckdb_v2_vector_handle from, text_converter convert) {
   });
 }
 
-values read_cast(duckdb_v2_factory_handle factory, duckdb_v2_vector_handle from, std::string_view type_name,
-                 text_converter convert) {
+value_list read_cast(duckdb_v2_factory_handle factory, duckdb_v2_vector_handle from, std::string_view type_name,
+                     text_converter convert) {
   const owned_type type = parse_type(factory, type_name);
   const duckdb_v2_logical_type_handle types[] = {type};
   const owned_chunk chunk(get(duckdb_v2_data_chunk_create, factory, types, 1));
@@ -51,7 +51,7 @@ values read_cast(duckdb_v2_factory_handle factory, duckdb_v2_vector_handle from,
 }
 
 value from_json_text(std::string_view text) {
-  return value_or_throw(data::parse_record_json(text));
+  return value_or_throw(values::parse_record_json(text));
 }
 
 /// DuckDB writes `2026-01-31 12:00:00+01`. Infinities and years before the common era stay as they are.
@@ -64,14 +64,14 @@ value to_iso_timestamp(std::string_view text) {
   return out.find_last_of("+-") == out.size() - 3 ? out + ":00" : out;
 }
 
-values read_child(duckdb_v2_factory_handle factory, duckdb_v2_vector_handle from, std::size_t index) {
+value_list read_child(duckdb_v2_factory_handle factory, duckdb_v2_vector_handle from, std::size_t index) {
   call(duckdb_v2_vector_flatten, from);
   return read_values(factory, get(duckdb_v2_vector_get_child, from, index));
 }
 
-values read_structures(duckdb_v2_factory_handle factory, duckdb_v2_vector_handle from, const owned_type& type) {
+value_list read_structures(duckdb_v2_factory_handle factory, duckdb_v2_vector_handle from, const owned_type& type) {
   std::vector<value::entry> entries;
-  std::vector<values> fields;
+  std::vector<value_list> fields;
   for (std::size_t i = 0; i < get(duckdb_v2_vector_get_child_count, from); ++i) {
     duckdb_v2_str name{};
     const owned_value field_type(get(duckdb_v2_logical_type_get_param, type, i, &name));
@@ -84,8 +84,8 @@ values read_structures(duckdb_v2_factory_handle factory, duckdb_v2_vector_handle
   });
 }
 
-values read_lists(duckdb_v2_factory_handle factory, duckdb_v2_vector_handle from, bool is_map) {
-  const values items = read_child(factory, from, 0);
+value_list read_lists(duckdb_v2_factory_handle factory, duckdb_v2_vector_handle from, bool is_map) {
+  const value_list items = read_child(factory, from, 0);
   return convert_rows<duckdb_v2_list_entry>(from, [&](const duckdb_v2_list_entry* lists, std::size_t row) {
     const auto list = std::span(items).subspan(lists[row].length == 0 ? 0 : lists[row].offset, lists[row].length);
     if (!is_map) return value::array(list);

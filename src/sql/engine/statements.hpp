@@ -5,8 +5,8 @@
 #include <string_view>
 #include <vector>
 
-#include "sql/query/engine.hpp"
 #include "sql/engine/api.hpp"
+#include "sql/query/engine.hpp"
 
 /// Splits and classifies statements, with DuckDB's tokenizer and parser.
 namespace moldau::sql::duck {

@@ -62,12 +62,12 @@ const tree& string_literal(const tree& expression) {
 
 tree syntax_trees::parse_query(std::string_view text) {
   const tree json = query_text(connection_, fmt::format("SELECT json_serialize_sql({})", quote_text(text)));
-  const tree parsed = data::parse_json(json.text()).value_or(tree());
+  const tree parsed = values::parse_json(json.text()).value_or(tree());
   return parsed["statements"].items().size() == 1 ? parsed["statements"].items()[0]["node"] : tree();
 }
 
 std::string syntax_trees::print_query(const tree& query) {
-  const std::string json = fmt::format(R"({{"error":false,"statements":[{{"node":{}}}]}})", data::to_json(query));
+  const std::string json = fmt::format(R"({{"error":false,"statements":[{{"node":{}}}]}})", values::to_json(query));
   return std::string(query_text(connection_, fmt::format("SELECT json_deserialize_sql({})", quote_text(json))).text());
 }
 

@@ -77,7 +77,7 @@ std::shared_ptr<const table> open_topic(table_context& context, duckdb_v2_factor
 std::shared_ptr<const table> open_json(table_context& context, duckdb_v2_factory_handle,
                                        duckdb_v2_function_bind_info_handle info) {
   const owned_value argument(get(duckdb_v2_function_bind_get_arg_value, info, 0));
-  const connect::value request = value_or_throw(data::parse_json(view(get(duckdb_v2_value_get_varchar, argument))));
+  const connect::value request = value_or_throw(values::parse_json(view(get(duckdb_v2_value_get_varchar, argument))));
   const connect::value& files = request["files"];
   std::vector<std::string> paths;
   for (const connect::value& path : files.items().empty() ? std::span(&files, 1) : files.items()) {

@@ -6,8 +6,8 @@
 #include <string>
 #include <vector>
 
-#include "sql/query/column.hpp"
 #include "sql/engine/markers.hpp"
+#include "sql/query/column.hpp"
 
 namespace moldau::sql::duck {
 

@@ -3,8 +3,8 @@
 #include <vector>
 
 #include "moldau/connect/value.hpp"
-#include "sql/query/column_buffer.hpp"
 #include "sql/engine/api.hpp"
+#include "sql/query/column_buffer.hpp"
 
 /// Moves values into and out of DuckDB's vectors.
 namespace moldau::sql::duck {

@@ -130,8 +130,8 @@ bool column_buffer::append(const records::cell& from) {
       break;
   }
   // A column of JSON is parsed too, so that equal values have equal text.
-  const auto parsed = data::parse_json(from.kind == records::cell_kind::json ? from.text : from.number.text,
-                                       data::json_fractions::decimal);
+  const auto parsed = values::parse_json(from.kind == records::cell_kind::json ? from.text : from.number.text,
+                                         values::json_fractions::decimal);
   return parsed && append({}, *parsed);
 }
 
@@ -144,10 +144,10 @@ bool column_buffer::append(const connect::schema& schema, const connect::value& 
   if (type_->is_declared) {
     if (const auto converted = convert(schema, from)) return *converted;
   }
-  const data::logical_kind logical = data::logical_type_of(schema).kind;
+  const values::logical_kind logical = values::logical_type_of(schema).kind;
   if (time_kind_of(logical)) return append_time(schema, from);
-  if (logical == data::logical_kind::decimal) {
-    const auto number = data::read_decimal(from);
+  if (logical == values::logical_kind::decimal) {
+    const auto number = values::read_decimal(from);
     return number && append_number(*number);
   }
   switch (type_->kind) {
@@ -172,33 +172,34 @@ std::optional<bool> column_buffer::convert(const connect::schema& schema, const 
   using enum type_kind;
   const type_kind kind = type_->kind;
   if (kind == text &&
-      (from.kind() != value_kind::bytes || data::logical_type_of(schema).kind == data::logical_kind::decimal)) {
-    const connect::value readable = data::to_readable(schema, from);
-    return readable.kind() == value_kind::string ? push_string(readable.text()) : push_string(data::to_json(readable));
+      (from.kind() != value_kind::bytes || values::logical_type_of(schema).kind == values::logical_kind::decimal)) {
+    const connect::value readable = values::to_readable(schema, from);
+    return readable.kind() == value_kind::string ? push_string(readable.text())
+                                                 : push_string(values::to_json(readable));
   }
   if ((kind >= date && kind <= instant) || kind == instant_ns) return convert_time(schema, from);
   if (from.kind() != value_kind::string) return std::nullopt;
   if (kind == boolean) return (from.text() == "true" || from.text() == "false") && push_fixed(from.text() == "true");
   if (kind != integer && kind != decimal && kind != float32 && kind != float64) return std::nullopt;
-  data::json_cursor in(from.text());
-  data::json_number number;
+  values::json_cursor in(from.text());
+  values::json_number number;
   return in.peek() != '\0' && in.take_number(number) && in.is_at_end() && append_number(number.text);
 }
 
 bool column_buffer::convert_time(const connect::schema& schema, const connect::value& from) {
   const type_kind kind = type_->kind;
-  const data::logical_type logical = data::logical_type_of(schema);
-  std::optional<data::exact_time> time;
+  const values::logical_type logical = values::logical_type_of(schema);
+  std::optional<values::exact_time> time;
   if (time_kind_of(logical.kind)) {
-    const bool is_of_day = logical.kind == data::logical_kind::time || logical.kind == data::logical_kind::duration;
+    const bool is_of_day = logical.kind == values::logical_kind::time || logical.kind == values::logical_kind::duration;
     if (is_of_day || kind == type_kind::time) return append_time(schema, from);
-    if (const auto read = data::read_time(logical, from)) time = *read;
+    if (const auto read = values::read_time(logical, from)) time = *read;
   } else if (from.kind() == value_kind::string) {
     std::string text = (kind == type_kind::time ? "1970-01-01T" : "") + std::string(from.text());
     std::ranges::replace(text, ' ', 'T');
     // A time without a zone is in UTC, and a date is its midnight.
     for (const char* const suffix : {"", "Z", "T00:00:00Z"}) {
-      if (const auto read = data::read_time({data::logical_kind::instant, 9}, text + suffix)) {
+      if (const auto read = values::read_time({values::logical_kind::instant, 9}, text + suffix)) {
         time = *read;
         break;
       }
@@ -253,20 +254,20 @@ bool column_buffer::append_number(std::string_view text) {
 }
 
 bool column_buffer::append_time(const connect::schema& schema, const connect::value& from) {
-  const data::logical_type logical = data::logical_type_of(schema);
-  const auto time = data::read_time(logical, from);
+  const values::logical_type logical = values::logical_type_of(schema);
+  const auto time = values::read_time(logical, from);
   const type_kind kind = type_->kind;
-  if (time && kind == type_kind::text) return push_string(data::time_text(logical.kind, *time));
+  if (time && kind == type_kind::text) return push_string(values::time_text(logical.kind, *time));
   if (!time || common_kind(kind, time_kind_of(logical.kind, *time).value()) != kind) return false;
   return push_time(*time);
 }
 
-bool column_buffer::push_time(const data::exact_time& time) {
+bool column_buffer::push_time(const values::exact_time& time) {
   const type_kind kind = type_->kind;
   // DuckDB stores the infinities as the largest number and its negative.
   if (kind == type_kind::date) {
     if (time.infinity != 0) return push_fixed(time.infinity * std::numeric_limits<std::int32_t>::max());
-    const std::int64_t days = data::floor_div(time.seconds, seconds_per_day);
+    const std::int64_t days = values::floor_div(time.seconds, seconds_per_day);
     return std::in_range<std::int32_t>(days) && push_fixed(static_cast<std::int32_t>(days));
   }
   const bool is_fine = kind == type_kind::time_ns || kind == type_kind::timestamp_ns || kind == type_kind::instant_ns;
@@ -277,11 +278,11 @@ bool column_buffer::push_time(const data::exact_time& time) {
 }
 
 bool column_buffer::append_json(const connect::schema& schema, const connect::value& from) {
-  if (data::logical_type_of(schema).kind == data::logical_kind::json) {
-    data::json_cursor cursor(from.text());
-    return !cursor.take_value(data::json_depth_max).empty() && cursor.is_at_end() && push_string(from.text());
+  if (values::logical_type_of(schema).kind == values::logical_kind::json) {
+    values::json_cursor cursor(from.text());
+    return !cursor.take_value(values::json_depth_max).empty() && cursor.is_at_end() && push_string(from.text());
   }
-  return data::append_json(content_, data::to_readable(schema, from)) && push_end(content_.size());
+  return values::append_json(content_, values::to_readable(schema, from)) && push_end(content_.size());
 }
 
 bool column_buffer::append_items(const connect::schema& schema, const connect::value& from) {

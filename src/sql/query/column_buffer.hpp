@@ -10,8 +10,8 @@
 #include <vector>
 
 #include "core/values/logical_types.hpp"
-#include "sql/records/cell.hpp"
 #include "sql/query/column.hpp"
+#include "sql/records/cell.hpp"
 
 namespace moldau::sql {
 
@@ -71,7 +71,7 @@ class column_buffer {
   bool append_number(std::string_view text);
   bool append_number(const connect::value& from);
   bool append_time(const connect::schema& schema, const connect::value& from);
-  bool push_time(const data::exact_time& time);
+  bool push_time(const values::exact_time& time);
   /// Nothing if the value needs no conversion.
   std::optional<bool> convert(const connect::schema& schema, const connect::value& from);
   bool convert_time(const connect::schema& schema, const connect::value& from);

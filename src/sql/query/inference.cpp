@@ -47,19 +47,19 @@ type_kind kind_of_schema(connect::schema_type type) {
 
 }  // namespace
 
-std::optional<type_kind> time_kind_of(data::logical_kind logical, const data::exact_time& time) {
+std::optional<type_kind> time_kind_of(values::logical_kind logical, const values::exact_time& time) {
   const bool has_nanoseconds = time.nanoseconds % 1000 != 0;
   switch (logical) {
-    case data::logical_kind::date:
+    case values::logical_kind::date:
       return type_kind::date;
-    case data::logical_kind::time:
+    case values::logical_kind::time:
       if (time.seconds < 0 || time.seconds >= seconds_per_day || time.infinity != 0) return type_kind::interval;
       return has_nanoseconds ? type_kind::time_ns : type_kind::time;
-    case data::logical_kind::local_timestamp:
+    case values::logical_kind::local_timestamp:
       return has_nanoseconds ? type_kind::timestamp_ns : type_kind::timestamp;
-    case data::logical_kind::instant:
+    case values::logical_kind::instant:
       return has_nanoseconds ? type_kind::instant_ns : type_kind::instant;
-    case data::logical_kind::duration:
+    case values::logical_kind::duration:
       return has_nanoseconds ? type_kind::json : type_kind::interval;
     default:
       return std::nullopt;
@@ -103,15 +103,15 @@ void type_inference::add_schema(const connect::schema& schema) {
   is_required_ |= !schema.is_optional();
   is_header_ |= schema.type() == connect::schema_type::bytes && schema.name() == header_type_name;
   if (const auto value = schema.default_value()) default_value_ = {schema, *value};
-  const data::logical_kind logical = data::logical_type_of(schema).kind;
+  const values::logical_kind logical = values::logical_type_of(schema).kind;
   if (const auto time = time_kind_of(logical)) {
     widen(*time);
-  } else if (logical == data::logical_kind::json) {
+  } else if (logical == values::logical_kind::json) {
     widen(type_kind::json);
-  } else if (logical == data::logical_kind::decimal) {
+  } else if (logical == values::logical_kind::decimal) {
     widen(type_kind::decimal);
     is_declared_decimal_ = true;
-    if (schema.scale() != data::padded_decimal_scale) scale_ = std::max<std::int64_t>(scale_, schema.scale());
+    if (schema.scale() != values::padded_decimal_scale) scale_ = std::max<std::int64_t>(scale_, schema.scale());
     const auto precision =
         connect::detail::parse<std::int32_t>(schema.parameter("connect.decimal.precision").value_or(""));
     declared_whole_digits_ = std::max(declared_whole_digits_, std::int64_t{precision.value_or(0)} - schema.scale());
@@ -131,13 +131,13 @@ void type_inference::add_value(const connect::schema& schema, const connect::val
   using connect::value_kind;
   if (value.is_null()) return;
   if (kind_ == type_kind::json) return add_mixed(value);
-  const data::logical_type logical = data::logical_type_of(schema);
+  const values::logical_type logical = values::logical_type_of(schema);
   if (time_kind_of(logical.kind)) {
-    const auto read = data::read_time(logical, value);
+    const auto read = values::read_time(logical, value);
     widen(read ? time_kind_of(logical.kind, *read).value() : type_kind::json);
     fits_nanoseconds_ = fits_nanoseconds_ && (!read || read->infinity != 0 || read->count(9));
-  } else if (logical.kind == data::logical_kind::decimal) {
-    add_number(data::read_decimal(value).value_or(connect::value()));
+  } else if (logical.kind == values::logical_kind::decimal) {
+    add_number(values::read_decimal(value).value_or(connect::value()));
   } else if (value.kind() == value_kind::boolean) {
     widen(type_kind::boolean);
   } else if (value.kind() == value_kind::string || value.kind() == value_kind::bytes) {

@@ -20,7 +20,7 @@ inline constexpr std::int64_t seconds_per_day = 86'400;
 }
 
 /// The kind that holds this time; nothing if `logical` is no date, time or duration.
-[[nodiscard]] std::optional<type_kind> time_kind_of(data::logical_kind logical, const data::exact_time& time = {});
+[[nodiscard]] std::optional<type_kind> time_kind_of(values::logical_kind logical, const values::exact_time& time = {});
 
 /// The kind that holds the values of both; in the worst case JSON.
 [[nodiscard]] type_kind common_kind(type_kind a, type_kind b);

@@ -15,14 +15,14 @@ row_key_reader::row_key_reader(const topic_layout& layout)
 result<std::optional<std::string_view>> row_key_reader::read(const record_view& record) {
   if (!record.key) {
     MOLDAU_TRY_ASSIGN(const records::decoded value, values_.read(record));
-    MOLDAU_TRY_ASSIGN(const data::row_change change, data::read_row(value.content));
-    if (change.operation == data::row_operation::truncate) return std::nullopt;
+    MOLDAU_TRY_ASSIGN(const values::row_change change, values::read_row(value.content));
+    if (change.operation == values::row_operation::truncate) return std::nullopt;
     return fail(errc::invalid_record, "latest() needs a key in every record");
   }
   if (!decodes_keys_) return as_text(*record.key);
   // A key's bytes change with the version of its schema.
   MOLDAU_TRY_ASSIGN(const records::decoded key, keys_.read(record));
-  decoded_ = data::to_json(data::to_readable(key.content.schema, key.content.value));
+  decoded_ = values::to_json(values::to_readable(key.content.schema, key.content.value));
   return std::string_view(decoded_);
 }
 

@@ -17,12 +17,12 @@ using connect::value;
 
 constexpr std::size_t cached_schemas_max = 64;
 
-result<value> to_typed_time(const connect::schema& type, data::logical_type logical, const value& text) {
+result<value> to_typed_time(const connect::schema& type, values::logical_type logical, const value& text) {
   // The engine writes TIMESTAMP_MS without a zone.
   const bool is_milliseconds = type.name() == connect::timestamp_name;
-  if (is_milliseconds) logical.kind = data::logical_kind::local_timestamp;
-  MOLDAU_TRY_ASSIGN(const data::exact_time time, data::read_time(logical, text));
-  if (logical.kind == data::logical_kind::date && time.infinity == 0)
+  if (is_milliseconds) logical.kind = values::logical_kind::local_timestamp;
+  MOLDAU_TRY_ASSIGN(const values::exact_time time, values::read_time(logical, text));
+  if (logical.kind == values::logical_kind::date && time.infinity == 0)
     return value::date(static_cast<std::int32_t>(time.seconds / seconds_per_day));
   const auto count = time.count(logical.fraction_digits);
   if (!count) return fail(errc::invalid_record, fmt::format("{} doesn't fit {}", text.text(), type.name()));
@@ -33,8 +33,8 @@ result<value> to_typed_time(const connect::schema& type, data::logical_type logi
 result<value> to_typed(const connect::schema& type, const value& from) {
   using enum connect::schema_type;
   if (from.is_null()) return from;
-  const data::logical_type logical = data::logical_type_of(type);
-  if (logical.kind == data::logical_kind::json) return value(data::to_json(from));
+  const values::logical_type logical = values::logical_type_of(type);
+  if (logical.kind == values::logical_kind::json) return value(values::to_json(from));
   if (time_kind_of(logical.kind) && type.type() != string) return to_typed_time(type, logical, from);
   if ((type.type() == int32 || type.type() == int64) && from.kind() == connect::value_kind::decimal) {
     const int128 number = to_unscaled(number_text(from), decimal_precision_max, 0).value();
@@ -75,7 +75,7 @@ value mark_times(const connect::schema& type, const value& from) {
   }
   // The engine writes TIMESTAMP_MS without a zone.
   const bool is_local = type.name() == connect::timestamp_name;
-  return data::mark_time(is_local ? data::logical_kind::local_timestamp : data::logical_type_of(type).kind, from);
+  return values::mark_time(is_local ? values::logical_kind::local_timestamp : values::logical_type_of(type).kind, from);
 }
 
 result<std::string> to_topic(const value& from) {
@@ -85,14 +85,14 @@ result<std::string> to_topic(const value& from) {
 
 /// Nothing for a null. A number counts milliseconds, and a time without a zone is in UTC.
 result<std::optional<std::int64_t>> to_timestamp_ms(const connect::typed_value& from) {
-  using enum data::logical_kind;
+  using enum values::logical_kind;
   if (from.value.is_null()) return std::nullopt;
-  data::logical_type logical = data::logical_type_of(from.schema);
+  values::logical_type logical = values::logical_type_of(from.schema);
   if (logical.kind == none) logical = {instant, 3};
   const bool is_text = from.value.kind() == connect::value_kind::string;
-  auto read = data::read_time(logical, from.value);
-  if (!read && is_text) read = data::read_time({local_timestamp, 9}, from.value);
-  if (!read && is_text) read = data::read_time({date, 0}, from.value);
+  auto read = values::read_time(logical, from.value);
+  if (!read && is_text) read = values::read_time({local_timestamp, 9}, from.value);
+  if (!read && is_text) read = values::read_time({date, 0}, from.value);
   if (read && read->seconds >= 0 && logical.kind != time && logical.kind != duration) {
     read->nanoseconds -= read->nanoseconds % 1'000'000;
     if (const auto ms = read->count(3)) return ms;

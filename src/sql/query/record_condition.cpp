@@ -8,9 +8,9 @@
 #include "core/values/change_event.hpp"
 #include "core/values/json.hpp"
 #include "moldau/connect/utf8.hpp"
-#include "sql/records/schema_history.hpp"
 #include "sql/query/inference.hpp"
 #include "sql/query/row_decoder.hpp"
+#include "sql/records/schema_history.hpp"
 
 namespace moldau::sql {
 namespace {
@@ -68,11 +68,11 @@ result<connect::typed_value> record_condition::read_part(const fetched_record& f
   if (is_key || part == record_part::value) {
     if (read.form == records::form::json) return typed_value{{}, as_text(is_key ? *record.key : *record.value)};
     if (is_key || !has_fields(read.content.value)) return std::move(read.content);
-    return typed_value{{}, data::to_json(data::to_readable(read.content.schema, read.content.value))};
+    return typed_value{{}, values::to_json(values::to_readable(read.content.schema, read.content.value))};
   }
   // Broken JSON, or an unknown schema: the record has fields, which might match.
   if (!read.note.empty()) return fail(errc::invalid_record, read.note);
-  MOLDAU_TRY_ASSIGN(data::row_change change, data::read_row(read.content));
+  MOLDAU_TRY_ASSIGN(values::row_change change, values::read_row(read.content));
   if (part == record_part::operation) return typed_value{{}, operation_name(change.operation, record)};
   return std::move(change.row);
 }

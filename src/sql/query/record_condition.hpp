@@ -6,9 +6,9 @@
 #include <string_view>
 #include <vector>
 
-#include "sql/records/reader.hpp"
 #include "sql/query/read_options.hpp"
 #include "sql/query/record_query.hpp"
+#include "sql/records/reader.hpp"
 
 namespace moldau::sql {
 

@@ -30,7 +30,7 @@ std::unexpected<error> refuse_several_records() {
 
 result<value> parse_tree(engine& parser, const std::string& text) {
   MOLDAU_TRY_ASSIGN(const std::string json, parser.evaluate(fmt::format("json_serialize_sql({})", quote_text(text))));
-  MOLDAU_TRY_ASSIGN(const value tree, data::parse_json(json));
+  MOLDAU_TRY_ASSIGN(const value tree, values::parse_json(json));
   if (tree["error_type"].text() == "parser") return refuse_query(std::string(tree["error_message"].text()));
   if (tree["statements"].items().size() != 1) return refuse_query("the query must be exactly one SELECT");
   return tree["statements"].items()[0]["node"];
@@ -73,8 +73,8 @@ class record_planner {
     plan_.expression_count = expressions_.size() - 1;
     const std::string tree =
         fmt::format(R"({{"error":false,"statements":[{{"node":{}}}]}})",
-                    data::to_json(with_member(with_member(frame, "select_list", value::array(expressions_)),
-                                              "where_clause", node["where_clause"])));
+                    values::to_json(with_member(with_member(frame, "select_list", value::array(expressions_)),
+                                                "where_clause", node["where_clause"])));
     MOLDAU_TRY_ASSIGN(const std::string text,
                       parser.evaluate(fmt::format("json_deserialize_sql({})", quote_text(tree))));
     const std::size_t at = text.find(input_marker);

@@ -32,7 +32,7 @@ std::optional<type_kind> find_plain_kind(const connect::schema& type, const conn
 /// The same for prices in plain JSON: the digits after the point of a short number that has them.
 std::optional<int> find_short_scale(const connect::value& from) {
   if (from.kind() != connect::value_kind::float64 && from.kind() != connect::value_kind::decimal) return std::nullopt;
-  const std::string text = data::to_json(from);
+  const std::string text = values::to_json(from);
   const std::size_t point = text.find('.');
   if (text.size() > 11 || point == std::string::npos || text.find_first_of("eE") != std::string::npos)
     return std::nullopt;
@@ -50,7 +50,7 @@ std::optional<int> find_text_scale(const connect::value& from) {
 connect::value with_decimals(const connect::value& from) {
   using enum connect::value_kind;
   if (from.kind() != float64 && from.kind() != map && from.kind() != array) return from;
-  return data::parse_json(data::to_json(from), data::json_fractions::decimal).value_or(from);
+  return values::parse_json(values::to_json(from), values::json_fractions::decimal).value_or(from);
 }
 
 }  // namespace
@@ -63,8 +63,8 @@ void record_shape::add_sql(std::string_view text) {
 void record_shape::add_value(const connect::schema& schema, const connect::value& value) {
   if (!schema && value.is_null()) return add_sql({&null_marker, 1});
   if (!schema && value.kind() == connect::value_kind::array && value.items().empty()) return add_sql("[]");
-  if (!schema && data::marked_kind(value) != data::logical_kind::none)
-    return add_value(data::marked_time_type(value), value);
+  if (!schema && values::marked_kind(value) != values::logical_kind::none)
+    return add_value(values::marked_time_type(value), value);
   if (const auto kind = find_plain_kind(schema, value)) {
     values.push_back({{}, value});
     key += static_cast<char>('a' + std::to_underlying(*kind));

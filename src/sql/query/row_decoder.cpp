@@ -52,9 +52,9 @@ std::string shorten(std::string text) {
 std::string describe_cell(const records::cell& from) {
   if (from.kind == records::cell_kind::json_number) return std::string(from.number.text);
   if (from.kind == records::cell_kind::json) return std::string(from.text);
-  if (from.kind == records::cell_kind::text) return data::to_json(from.text);
+  if (from.kind == records::cell_kind::text) return values::to_json(from.text);
   if (from.kind != records::cell_kind::value) return "the field's default";
-  return data::to_json(data::to_readable(from.type != nullptr ? *from.type : connect::schema(), from.value));
+  return values::to_json(values::to_readable(from.type != nullptr ? *from.type : connect::schema(), from.value));
 }
 
 std::string describe_misfit(std::string value, const column& wanted) {
@@ -99,10 +99,10 @@ connect::value header_map(std::span<const header_view> headers) {
   return connect::value::map(entries);
 }
 
-connect::value operation_name(data::row_operation operation, const record_view& record) {
+connect::value operation_name(values::row_operation operation, const record_view& record) {
   static constexpr std::array names = {"", "snapshot", "insert", "update", "delete", "truncate"};
-  static_assert(names.size() == static_cast<std::size_t>(data::row_operation::truncate) + 1);
-  if (operation == data::row_operation::none) return {};
+  static_assert(names.size() == static_cast<std::size_t>(values::row_operation::truncate) + 1);
+  if (operation == values::row_operation::none) return {};
   return record.value ? names.at(static_cast<std::size_t>(operation)) : "tombstone";
 }
 
@@ -151,7 +151,7 @@ result<records::row_view> row_decoder::read_fields(const record_view& record) {
 
 result<void> row_decoder::check_all_fields(const record_view& record) {
   MOLDAU_TRY_ASSIGN(const records::decoded value, values_.read_fields(record));
-  MOLDAU_TRY_ASSIGN(const data::row_change change, data::read_row(value.content));
+  MOLDAU_TRY_ASSIGN(const values::row_change change, values::read_row(value.content));
   const auto unknown = known_fields_.find_unknown(change.row.value);
   if (!unknown) return {};
   return refuse_misfit(fmt::format("the field {} has no column", quote_name(shorten(*unknown))));
@@ -166,9 +166,10 @@ const records::cell& row_decoder::find_renamed_cell(std::size_t buffer, const re
     if (cell.kind != records::cell_kind::missing) return cell;
   }
   // A tombstone has no fields, and a delete may have only those of the key.
-  const bool has_row = row.operation != data::row_operation::remove && row.operation != data::row_operation::truncate;
+  const bool has_row =
+      row.operation != values::row_operation::remove && row.operation != values::row_operation::truncate;
   if (has_row && !wanted.history.possible_names.empty()) renamed_columns_.insert(&wanted);
-  const bool is_plain_json = row.operation == data::row_operation::none && row.form == records::form::json;
+  const bool is_plain_json = row.operation == values::row_operation::none && row.form == records::form::json;
   if (has_row && !is_plain_json && wanted.history.presence == column_presence::present) lost_column_ = &wanted;
   return own;
 }
@@ -176,7 +177,7 @@ const records::cell& row_decoder::find_renamed_cell(std::size_t buffer, const re
 result<void> row_decoder::append_row(partition_id partition, const record_view& record) {
   MOLDAU_TRY_ASSIGN(const records::row_view row, read_fields(record));
   const bool is_removal =
-      row.operation == data::row_operation::remove || row.operation == data::row_operation::truncate;
+      row.operation == values::row_operation::remove || row.operation == values::row_operation::truncate;
   if (is_removal && options_.is_current_table) return {};
   if (options_.needs_all_fields) MOLDAU_TRY(check_all_fields(record));
   if (uses_defaults_ == is_resolved(row.form, layout_.values)) {
@@ -184,7 +185,7 @@ result<void> row_decoder::append_row(partition_id partition, const record_view& 
     for (column_buffer& buffer : buffers_) buffer.use_defaults(uses_defaults_);
   }
   const bool has_defaults =
-      uses_defaults_ && row.operation == data::row_operation::none && row.form != records::form::json;
+      uses_defaults_ && row.operation == values::row_operation::none && row.form != records::form::json;
   auto next_cell = row.cells.begin();
   for (std::size_t i = 0; i < buffers_.size(); ++i) {
     column_buffer& to = buffers_[i];

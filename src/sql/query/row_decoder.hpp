@@ -5,16 +5,16 @@
 #include <string>
 #include <vector>
 
-#include "sql/records/column_reader.hpp"
 #include "sql/query/column_buffer.hpp"
 #include "sql/query/topic_layout.hpp"
+#include "sql/records/column_reader.hpp"
 
 namespace moldau::sql {
 
 /// The last of two headers with one name wins, as with Kafka's `lastHeader`.
 [[nodiscard]] connect::value header_map(std::span<const header_view> headers);
 /// The value of the column `_operation`.
-[[nodiscard]] connect::value operation_name(data::row_operation operation, const record_view& record);
+[[nodiscard]] connect::value operation_name(values::row_operation operation, const record_view& record);
 
 struct row_options {
   /// Indexes of the layout's columns.

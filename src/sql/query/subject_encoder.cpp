@@ -7,9 +7,9 @@
 #include <utility>
 #include <vector>
 
+#include "core/schema/formats/schema_cache.hpp"
 #include "core/values/json.hpp"
 #include "core/values/logical_types.hpp"
-#include "core/schema/formats/schema_cache.hpp"
 
 namespace moldau::sql {
 namespace {
@@ -24,7 +24,7 @@ std::optional<std::int64_t> count_avro_time(std::string_view logical, std::strin
   if (logical.starts_with("time-")) text.insert(0, "1970-01-01T");
   const int digits = logical.ends_with("-millis") ? 3 : logical.ends_with("-micros") ? 6 : 9;
   for (const char* const suffix : {"", "Z", "T00:00:00Z"}) {
-    const auto time = data::read_time({data::logical_kind::instant, 9}, text + suffix);
+    const auto time = values::read_time({values::logical_kind::instant, 9}, text + suffix);
     if (!time) continue;
     if (logical != "date") return time->count(digits);
     constexpr std::int64_t day_ms = 86'400'000;
@@ -43,7 +43,7 @@ result<subject_encoder> subject_encoder::open(const schema::registry_client& reg
   out.id_ = latest.id;
   MOLDAU_TRY_ASSIGN(out.parsed_, schema::schema_cache(registry).by_id(out.id_));
   if (out.parsed_->type() == schema::format::avro) {
-    MOLDAU_TRY_ASSIGN(out.avro_type_, data::parse_json(out.parsed_->text(false)));
+    MOLDAU_TRY_ASSIGN(out.avro_type_, values::parse_json(out.parsed_->text(false)));
     out.collect_avro_records(out.avro_type_);
   }
   return out;
@@ -86,7 +86,7 @@ connect::value subject_encoder::count_times(const connect::value& type, const co
 
 result<std::string> subject_encoder::encode_value(const connect::value& from) const {
   std::string json;
-  MOLDAU_TRY(data::append_json(json, count_times(avro_type_, from)));
+  MOLDAU_TRY(values::append_json(json, count_times(avro_type_, from)));
   std::string out;
   schema::detail::append_schema_id(out, id_);
   const auto encoded = parsed_->from_json(json, "", out);
@@ -100,7 +100,7 @@ result<std::string> subject_encoder::encode_value(const connect::value& from) co
 
 result<std::string> subject_encoder::encode(const connect::value& from) const {
   if (from.kind() != connect::value_kind::string) return encode_value(from);
-  const auto parsed = data::parse_json(from.text());
+  const auto parsed = values::parse_json(from.text());
   if (!parsed) return encode_value(from);
   const bool is_object = parsed->kind() == connect::value_kind::map;
   auto first = encode_value(is_object ? *parsed : from);

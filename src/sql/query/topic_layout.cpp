@@ -9,11 +9,11 @@
 #include "core/values/change_event.hpp"
 #include "core/values/field_path.hpp"
 #include "moldau/connect/utf8.hpp"
-#include "sql/records/schema_history.hpp"
 #include "sql/query/inference.hpp"
 #include "sql/query/partition_reader.hpp"
 #include "sql/query/table_versions.hpp"
 #include "sql/query/view_table.hpp"
+#include "sql/records/schema_history.hpp"
 
 namespace moldau::sql {
 namespace {
@@ -148,7 +148,7 @@ class sampler {
       connect::schema schema = value_reader_.fields_by_id(id).value_or(connect::schema());
       // Protobuf records may hold another message than the schema's first.
       if (!schema || (sampled_records_ > 0 && !schema_names_.contains(schema.name()))) continue;
-      if (has_changes_) schema = data::find_field_type(schema, "after");
+      if (has_changes_) schema = values::find_field_type(schema, "after");
       if (schema && schema.type() == connect::schema_type::structure) rows_.add_schema(schema);
     }
   }
@@ -239,14 +239,15 @@ class sampler {
     const auto& [schema, content] = value.content;
     if (!has_fields(content)) return scalars_.add(schema, content);
     has_rows_ = true;
-    has_changes_ |= data::is_change_event(content);
+    has_changes_ |= values::is_change_event(content);
     if (schema && !schema_names_.contains(schema.name())) schema_names_.emplace(schema.name());
     if (!schema.is(last_schema_)) has_captured_schema_ = records::is_captured_shape(last_schema_ = schema);
     if (has_changes_ || has_captured_schema_) rows_.mark_captured();
-    const auto change = data::read_row(value.content);
+    const auto change = values::read_row(value.content);
     if (!change || !has_fields(change->row.value)) return;
     rows_.add(change->row.schema, change->row.value);
-    if ((has_captured_schema_ || data::is_change_event(content)) && change->operation != data::row_operation::remove)
+    if ((has_captured_schema_ || values::is_change_event(content)) &&
+        change->operation != values::row_operation::remove)
       versions_.add(content["source"], change->row.value, timestamp_ms);
   }
 

@@ -5,9 +5,9 @@
 #include <string>
 #include <vector>
 
-#include "sql/records/reader.hpp"
 #include "sql/query/column.hpp"
 #include "sql/query/read_context.hpp"
+#include "sql/records/reader.hpp"
 
 namespace moldau::sql {
 

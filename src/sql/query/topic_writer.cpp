@@ -6,9 +6,9 @@
 #include <utility>
 
 #include "core/base/nearest.hpp"
+#include "core/schema/formats/id_headers.hpp"
 #include "core/values/json.hpp"
 #include "core/values/logical_types.hpp"
-#include "core/schema/formats/id_headers.hpp"
 #include "sql/query/topic_catalog.hpp"
 
 namespace moldau::sql {
@@ -19,7 +19,7 @@ result<connect::value> to_record_part(const connect::value& from) {
   if (from.is_null() || from.kind() == connect::value_kind::string || from.kind() == connect::value_kind::bytes)
     return from;
   std::string json;
-  MOLDAU_TRY(data::append_json(json, from));
+  MOLDAU_TRY(values::append_json(json, from));
   return json;
 }
 
@@ -33,13 +33,13 @@ result<std::optional<std::int64_t>> to_timestamp_ms(const connect::value& from) 
   std::ranges::replace(text, ' ', 'T');
   // A timestamp without a zone is in UTC, and a date is its midnight.
   for (const char* const suffix : {"", "Z", "T00:00:00Z"}) {
-    const auto time = data::read_time({data::logical_kind::instant, 9}, text + suffix);
+    const auto time = values::read_time({values::logical_kind::instant, 9}, text + suffix);
     if (time && time->infinity == 0 && time->seconds >= 0)
       return (time->seconds * 1000) + (time->nanoseconds / 1'000'000);
   }
   return fail(errc::invalid_request, fmt::format("the column _timestamp needs a TIMESTAMP from 1970 on, and has {}; "
                                                  "convert text with strptime, and milliseconds with epoch_ms",
-                                                 data::to_json(from)));
+                                                 values::to_json(from)));
 }
 
 /// Names and values alternate.

@@ -7,8 +7,8 @@
 #include <ctime>
 
 #include "moldau/connect/config.hpp"
-#include "sql/records/view_header.hpp"
 #include "sql/query/partition_reader.hpp"
+#include "sql/records/view_header.hpp"
 
 namespace moldau::sql {
 namespace {

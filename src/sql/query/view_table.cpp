@@ -1,7 +1,7 @@
 #include "sql/query/view_table.hpp"
 
-#include "sql/records/view_header.hpp"
 #include "sql/query/inference.hpp"
+#include "sql/records/view_header.hpp"
 
 namespace moldau::sql {
 

@@ -6,8 +6,8 @@
 #include <string>
 #include <vector>
 
-#include "sql/records/cell.hpp"
 #include "core/schema/formats/avro_connect.hpp"
+#include "sql/records/cell.hpp"
 
 namespace moldau::records {
 

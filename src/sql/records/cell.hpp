@@ -30,7 +30,7 @@ struct cell {
   const connect::schema* type = nullptr;
   connect::value value = {};
   std::string_view text = {};
-  data::json_number number = {};
+  values::json_number number = {};
 };
 
 }  // namespace moldau::records

@@ -149,7 +149,7 @@ result<row_view> column_reader::read(const record_view& record) {
 
 result<row_view> column_reader::read_from_value(const record_view& record) {
   MOLDAU_TRY_ASSIGN(const decoded got, state_->values.read_fields(record));
-  MOLDAU_TRY_ASSIGN(data::row_change change, data::read_row(got.content));
+  MOLDAU_TRY_ASSIGN(values::row_change change, values::read_row(got.content));
   state_->row = std::move(change.row);
   const connect::value& row = state_->row.value;
   if (!row.is_null() && row.kind() != connect::value_kind::structure && row.kind() != connect::value_kind::map) {

@@ -13,13 +13,13 @@ namespace moldau::records {
 
 struct row_view {
   records::form form = form::detect;
-  data::row_operation operation = data::row_operation::none;
+  values::row_operation operation = values::row_operation::none;
   /// One cell for each name. All are missing if the row is null, as in a tombstone.
   std::span<const cell> cells = {};
 };
 
-/// Reads chosen fields of each record's row. The result equals that of `reader::read_fields` and `data::read_row`, but
-/// plain JSON and Avro are read in place, and their other fields are skipped. For one thread at a time.
+/// Reads chosen fields of each record's row. The result equals that of `reader::read_fields` and `values::read_row`,
+/// but plain JSON and Avro are read in place, and their other fields are skipped. For one thread at a time.
 ///
 ///     column_reader columns({}, {"service", "level"});
 ///     MOLDAU_TRY_ASSIGN(const row_view row, columns.read(record));

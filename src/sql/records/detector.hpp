@@ -17,7 +17,7 @@ namespace moldau::records {
 struct decoded {
   records::form form = form::detect;
   /// The schema is the writer's, so it differs between the versions of a subject. It is none for plain JSON.
-  /// `data::logical_type_of` explains its fields, and `data::read_row` opens a change event.
+  /// `values::logical_type_of` explains its fields, and `values::read_row` opens a change event.
   connect::typed_value content = {};
   std::optional<std::int32_t> schema_id = {};
   /// The reason why data that begins like JSON or like a schema id was detected as text or bytes; otherwise empty.
@@ -32,7 +32,7 @@ struct decoded {
 
 /// Whether it begins like a JSON object or array.
 [[nodiscard]] inline bool begins_like_document(std::string_view data) {
-  const char first = data::first_json_character(data);
+  const char first = values::first_json_character(data);
   return first == '{' || first == '[';
 }
 
@@ -40,7 +40,7 @@ struct decoded {
 /// link the archive of Protobuf. For one thread at a time. Errors: `invalid_record`.
 class detector {
  public:
-  explicit detector(data::json_fractions fractions)
+  explicit detector(values::json_fractions fractions)
       : json_(number_rules(fractions)), envelopes_({.numbers = number_rules(fractions)}) {}
 
   /// An envelope, another JSON object or array, text, or bytes.
@@ -50,7 +50,7 @@ class detector {
 
   /// The same, but `12` and `true` count as JSON too.
   [[nodiscard]] result<decoded> detect_json(std::string_view text) {
-    MOLDAU_TRY_ASSIGN(data::detected_json found, data::detect_json(text, json_, envelopes_));
+    MOLDAU_TRY_ASSIGN(values::detected_json found, values::detect_json(text, json_, envelopes_));
     if (!found.content) return as_text_or_bytes(as_bytes(text), std::move(found.syntax_error));
     return decoded{.form = found.is_envelope ? form::envelope : form::json, .content = *std::move(found.content)};
   }
@@ -73,12 +73,12 @@ class detector {
   }
 
  private:
-  static data::json_number_rules number_rules(data::json_fractions fractions) {
-    return {.fractions = fractions, .keeps_notation = fractions == data::json_fractions::float64};
+  static values::json_number_rules number_rules(values::json_fractions fractions) {
+    return {.fractions = fractions, .keeps_notation = fractions == values::json_fractions::float64};
   }
 
-  data::quick_json_reader json_;
-  data::envelope_reader envelopes_;
+  values::quick_json_reader json_;
+  values::envelope_reader envelopes_;
 };
 
 }  // namespace moldau::records

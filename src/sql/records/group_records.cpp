@@ -15,7 +15,7 @@ class group_row {
   result<void> add(const result<offline::described>& part) {
     if (!part) return connect::bad_data("the data is no record of a group: " + part.error().message);
     if (values_.empty()) add_field("type", kind_of(part->type));
-    MOLDAU_TRY_ASSIGN(const connect::value fields, data::parse_json(part->fields.empty() ? "{}" : part->fields));
+    MOLDAU_TRY_ASSIGN(const connect::value fields, values::parse_json(part->fields.empty() ? "{}" : part->fields));
     for (std::size_t i = 0; i < fields.map_size(); ++i) add_field(fields.map_key(i).text(), fields.map_value(i));
     return {};
   }

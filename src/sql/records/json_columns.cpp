@@ -22,11 +22,11 @@ unsigned marks_of(std::string_view name) {
   return 0;
 }
 
-bool skip_json_value(data::json_cursor& in) {
+bool skip_json_value(values::json_cursor& in) {
   const char first = in.peek();
-  if (data::json_string text; first == '"') return in.take_string(text);
-  if (data::json_number number; first <= '9') return in.take_number(number);
-  return !in.take_value(data::json_depth_max - 1).empty();
+  if (values::json_string text; first == '"') return in.take_string(text);
+  if (values::json_number number; first <= '9') return in.take_number(number);
+  return !in.take_value(values::json_depth_max - 1).empty();
 }
 
 }  // namespace
@@ -36,7 +36,7 @@ json_columns::json_columns(std::span<const std::string> names) : unescaped_(name
 }
 
 bool json_columns::read(std::string_view text, std::span<cell> cells) {
-  data::json_cursor in(text);
+  values::json_cursor in(text);
   if (!in.take('{')) return false;
   unsigned marks = 0;
   std::size_t position = 0;
@@ -52,14 +52,14 @@ bool json_columns::read(std::string_view text, std::span<cell> cells) {
          (marks & change_event_marks) != change_event_marks && (marks & deleted_mark) == 0;
 }
 
-const json_columns::member* json_columns::take_member(data::json_cursor& in, std::size_t position) {
+const json_columns::member* json_columns::take_member(values::json_cursor& in, std::size_t position) {
   position = std::min(position, expected_members_max);
   in.peek();
   if (position < expected_.size() && in.take_text(expected_[position].quoted_name)) return &expected_[position];
   const char* const start = in.rest().data();
-  data::json_string token;
+  values::json_string token;
   std::string unescaped;
-  if (!in.take_string(token) || (token.has_escapes && !data::append_unescaped_json(unescaped, token.content))) {
+  if (!in.take_string(token) || (token.has_escapes && !values::append_unescaped_json(unescaped, token.content))) {
     return nullptr;
   }
   const std::string_view name = token.has_escapes ? unescaped : token.content;
@@ -71,23 +71,23 @@ const json_columns::member* json_columns::take_member(data::json_cursor& in, std
   return &out;
 }
 
-bool json_columns::read_cell(data::json_cursor& in, std::size_t column, cell& to) {
+bool json_columns::read_cell(values::json_cursor& in, std::size_t column, cell& to) {
   switch (const char first = in.peek()) {
     case '"': {
-      data::json_string token;
+      values::json_string token;
       if (!in.take_string(token)) return false;
       to.kind = cell_kind::text;
       to.text = token.content;
       if (!token.has_escapes) return true;
       unescaped_[column].clear();
-      if (!data::append_unescaped_json(unescaped_[column], token.content)) return false;
+      if (!values::append_unescaped_json(unescaped_[column], token.content)) return false;
       to.text = unescaped_[column];
       return true;
     }
     case '{':
     case '[':
       to.kind = cell_kind::json;
-      to.text = in.take_value(data::json_depth_max - 1);
+      to.text = in.take_value(values::json_depth_max - 1);
       return !to.text.empty();
     case 't':
     case 'f':

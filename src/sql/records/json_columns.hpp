@@ -33,8 +33,8 @@ class json_columns {
   };
 
   /// Null if there is no valid name.
-  [[nodiscard]] const member* take_member(data::json_cursor& in, std::size_t position);
-  [[nodiscard]] bool read_cell(data::json_cursor& in, std::size_t column, cell& to);
+  [[nodiscard]] const member* take_member(values::json_cursor& in, std::size_t position);
+  [[nodiscard]] bool read_cell(values::json_cursor& in, std::size_t column, cell& to);
 
   std::map<std::string, std::size_t, std::less<>> columns_;
   /// The last object's members, since the next one usually has the same order.

@@ -40,7 +40,7 @@ const std::vector<std::pair<std::string_view, connect::schema>>& named_types() {
       {"json", type::string().named("io.debezium.data.Json")},
       // The member is a string that holds JSON.
       {"json_text", type::string().named("io.debezium.data.Json").versioned(1)},
-      {"unknown", type::string().parameter(data::unknown_type_parameter, "true")},
+      {"unknown", type::string().parameter(values::unknown_type_parameter, "true")},
       {"uuid", type::string().named("io.debezium.data.Uuid")},
       {"timetz", type::string().named("io.debezium.time.ZonedTime")},
       {"interval", type::string().named("io.debezium.time.Interval")},
@@ -55,7 +55,7 @@ const std::vector<std::pair<std::string_view, connect::schema>>& named_types() {
 connect::schema parse_named_type(std::string_view name) {
   if (const std::size_t colon = name.find(':'); colon != std::string_view::npos) {
     const connect::schema text = parse_named_type(name.substr(0, colon));
-    return text ? text.parameter(data::postgres_type_parameter, name.substr(colon + 1)) : text;
+    return text ? text.parameter(values::postgres_type_parameter, name.substr(colon + 1)) : text;
   }
   for (const auto& [known, type] : named_types()) {
     if (known == name) return type.optional();
@@ -75,10 +75,10 @@ std::optional<value> convert_clock(const connect::schema& type, std::string_view
   const std::size_t colon = text.find(':');
   if (colon == std::string_view::npos) return std::nullopt;
   const auto hours = connect::detail::parse<std::uint32_t>(text.substr(0, colon));
-  auto time = data::read_time({data::logical_kind::time, 9}, value("00" + std::string(text.substr(colon))));
+  auto time = values::read_time({values::logical_kind::time, 9}, value("00" + std::string(text.substr(colon))));
   if (!hours || !time) return std::nullopt;
   time->seconds += std::int64_t{*hours} * 3600;
-  const auto count = time->count(data::logical_type_of(type).fraction_digits);
+  const auto count = time->count(values::logical_type_of(type).fraction_digits);
   if (!count) return std::nullopt;
   if (type.type() == schema_type::int64) return value(is_negative ? -*count : *count);
   if (is_negative || *hours > 24) return std::nullopt;
@@ -90,11 +90,11 @@ std::optional<value> convert_decimal(const connect::schema& type, const value& j
   const bool has_scale = type.name() == connect::decimal_name;
   if (has_scale && json.kind() == value_kind::string) {
     // A converter with decimal.format=BASE64 has written it.
-    const auto bytes = data::from_base64(json.text());
+    const auto bytes = values::from_base64(json.text());
     return bytes && !bytes->empty() ? std::optional(value::decimal(as_bytes(*bytes), type.scale())) : std::nullopt;
   }
   const auto number =
-      connect::parse_decimal(data::to_json(json), has_scale ? std::optional(type.scale()) : std::nullopt);
+      connect::parse_decimal(values::to_json(json), has_scale ? std::optional(type.scale()) : std::nullopt);
   if (!number) return std::nullopt;
   return has_scale ? *number : value::structure(type, {number->scale(), value::bytes(number->bytes())});
 }
@@ -107,13 +107,13 @@ std::optional<value> convert_integer(const value& json) {
 
 std::optional<value> convert_time(const connect::schema& type, const value& json) {
   if (json.kind() != value_kind::string) return std::nullopt;
-  const data::logical_type logical = data::logical_type_of(type);
-  const bool is_clock = logical.kind == data::logical_kind::time || logical.kind == data::logical_kind::duration;
+  const values::logical_type logical = values::logical_type_of(type);
+  const bool is_clock = logical.kind == values::logical_kind::time || logical.kind == values::logical_kind::duration;
   if (is_clock && type.type() != schema_type::string) return convert_clock(type, json.text());
-  const auto time = data::read_time(logical, json);
+  const auto time = values::read_time(logical, json);
   if (!time) return std::nullopt;
   if (type.type() == schema_type::string) return json;
-  if (logical.kind == data::logical_kind::date) {
+  if (logical.kind == values::logical_kind::date) {
     const std::int64_t days = time->infinity != 0 ? time->infinity * std::int64_t{INT32_MAX} : time->seconds / 86'400;
     if (!std::in_range<std::int32_t>(days)) return std::nullopt;
     const auto count = static_cast<std::int32_t>(days);
@@ -127,7 +127,7 @@ std::optional<value> convert_time(const connect::schema& type, const value& json
 template <typename Float>
 std::optional<value> convert_float(const value& json) {
   const bool is_special = json == value("NaN") || json == value("Infinity") || json == value("-Infinity");
-  const auto number = connect::detail::parse<Float>(is_special ? std::string(json.text()) : data::to_json(json));
+  const auto number = connect::detail::parse<Float>(is_special ? std::string(json.text()) : values::to_json(json));
   return number ? std::optional(value(*number)) : std::nullopt;
 }
 
@@ -191,10 +191,11 @@ connect::schema parse_json_type(const value& described) {
 
 std::optional<value> apply_json_type(const connect::schema& type, const value& json) {
   if (json.is_null()) return json;
-  const data::logical_kind logical = data::logical_type_of(type).kind;
-  if (logical == data::logical_kind::json && !type.version()) return value(data::to_json(json));
-  if (logical == data::logical_kind::decimal) return convert_decimal(type, json);
-  if (logical >= data::logical_kind::date && logical <= data::logical_kind::duration) return convert_time(type, json);
+  const values::logical_kind logical = values::logical_type_of(type).kind;
+  if (logical == values::logical_kind::json && !type.version()) return value(values::to_json(json));
+  if (logical == values::logical_kind::decimal) return convert_decimal(type, json);
+  if (logical >= values::logical_kind::date && logical <= values::logical_kind::duration)
+    return convert_time(type, json);
   const auto if_kind = [&](value_kind kind) { return json.kind() == kind ? std::optional(json) : std::nullopt; };
   switch (type.type()) {
     case schema_type::boolean:
@@ -214,7 +215,7 @@ std::optional<value> apply_json_type(const connect::schema& type, const value& j
     case schema_type::string:
       return if_kind(value_kind::string);
     case schema_type::bytes: {
-      const auto bytes = json.kind() == value_kind::string ? data::from_base64(json.text()) : std::nullopt;
+      const auto bytes = json.kind() == value_kind::string ? values::from_base64(json.text()) : std::nullopt;
       return bytes ? std::optional(value::bytes(as_bytes(*bytes))) : std::nullopt;
     }
     case schema_type::map:

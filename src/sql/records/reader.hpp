@@ -30,7 +30,7 @@ struct reader_options {
   std::optional<schema::registry_client> registry = {};
   /// The kind of `12.50` in JSON without a schema. No digit is lost with either, and integers beyond int64 are
   /// decimals.
-  data::json_fractions fractions = data::json_fractions::decimal;
+  values::json_fractions fractions = values::json_fractions::decimal;
   /// For `read_fields`. Without it, a record has only the fields and names of its own version.
   std::shared_ptr<schema_history> history = {};
   /// Ask the registry only once for each schema, even if it is unavailable. For readers that serve one request.

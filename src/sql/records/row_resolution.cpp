@@ -4,10 +4,10 @@
 #include <set>
 #include <utility>
 
-#include "core/values/logical_types.hpp"
-#include "moldau/connect/connector.hpp"
 #include "core/schema/formats/exact_values.hpp"
 #include "core/schema/limits.hpp"
+#include "core/values/logical_types.hpp"
+#include "moldau/connect/connector.hpp"
 
 namespace moldau::records {
 namespace {
@@ -74,7 +74,7 @@ class conversion_planner {
       // Avro lets a later version say that a number is a time.
       const bool is_number = type.label == "int" || type.label == "long";
       if (is_number && type.shape.name().empty() && (newer->label == type.label || newer->label == "long") &&
-          data::logical_type_of(newer->shape).kind != data::logical_kind::none) {
+          values::logical_type_of(newer->shape).kind != values::logical_kind::none) {
         out.shape = newer->shape;
       }
       if (type.kind != described_kind::enumeration) continue;

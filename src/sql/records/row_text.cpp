@@ -11,11 +11,11 @@ namespace moldau::records {
 using connect::value;
 
 value readable_row(const connect::typed_value& content) {
-  const auto change = data::read_readable_row(content);
-  if (!change || content.value.is_null()) return data::to_readable(content.schema, content.value);
-  if (change->operation == data::row_operation::truncate) return value::map({{"__truncated", true}});
+  const auto change = values::read_readable_row(content);
+  if (!change || content.value.is_null()) return values::to_readable(content.schema, content.value);
+  if (change->operation == values::row_operation::truncate) return value::map({{"__truncated", true}});
   const value& row = change->row.value;
-  if (change->operation != data::row_operation::remove || content.value.find("__deleted") != nullptr) return row;
+  if (change->operation != values::row_operation::remove || content.value.find("__deleted") != nullptr) return row;
   // The marker comes first, so that a list that cuts the row off still shows it.
   std::vector<value::entry> entries = {{"__deleted", true}};
   for (std::size_t i = 0; i < row.map_size(); ++i) {
@@ -25,7 +25,7 @@ value readable_row(const connect::typed_value& content) {
 }
 
 std::string row_text(const value& row) {
-  return row.kind() == connect::value_kind::string ? std::string(row.text()) : data::to_json(row);
+  return row.kind() == connect::value_kind::string ? std::string(row.text()) : values::to_json(row);
 }
 
 }  // namespace moldau::records

@@ -6,7 +6,7 @@
 
 namespace moldau::records {
 
-/// The row of a key or value as people read it: see `data::to_readable`. A change event gives its row, with
+/// The row of a key or value as people read it: see `values::to_readable`. A change event gives its row, with
 /// `"__deleted": true` for a deletion, or `{"__truncated": true}`. An event without a row is shown whole.
 [[nodiscard]] connect::value readable_row(const connect::typed_value& content);
 

@@ -29,7 +29,7 @@ result<void> schema_history::load_subject() {
   const schema::registry_client& registry = schemas_.cache().registry();
   const auto listed = registry.request("GET", fmt::format("/subjects/{}/versions", subject_));
   if (!listed && is_registry_outage(listed.error())) return std::unexpected(listed.error());
-  const connect::value numbers = data::parse_json(listed.value_or("[]")).value_or(connect::value());
+  const connect::value numbers = values::parse_json(listed.value_or("[]")).value_or(connect::value());
   std::vector<std::int32_t> ids;
   for (const connect::value& number : numbers.items().last(std::min(numbers.items().size(), subject_versions_max))) {
     const auto version = registry.version_of(subject_, static_cast<std::int32_t>(number.integer()));

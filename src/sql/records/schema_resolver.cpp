@@ -1,9 +1,9 @@
 #include "sql/records/schema_resolver.hpp"
 
 #include "core/base/assert.hpp"
+#include "core/schema/formats/exact_values.hpp"
 #include "core/values/logical_types.hpp"
 #include "sql/records/schema_history.hpp"
-#include "core/schema/formats/exact_values.hpp"
 
 namespace moldau::records {
 namespace {
@@ -21,7 +21,7 @@ result<T> with_record_error(result<T> outcome) {
 /// Reads data whose schema has no shape.
 result<connect::typed_value> read_through_json(schema::parsed_schema& parsed, bytes_view payload) {
   MOLDAU_TRY_ASSIGN(const std::string text, parsed.to_json(payload));
-  MOLDAU_TRY_ASSIGN(connect::value json, data::parse_json(text, data::json_fractions::decimal));
+  MOLDAU_TRY_ASSIGN(connect::value json, values::parse_json(text, values::json_fractions::decimal));
   return connect::typed_value{.value = std::move(json)};
 }
 
@@ -80,7 +80,7 @@ result<connect::typed_value> writer_schema::read_exact(bytes_view payload, bool&
 result<connect::typed_value> writer_schema::read(bytes_view payload) {
   bool has_undeclared = false;
   MOLDAU_TRY_ASSIGN(connect::typed_value out, read_exact(payload, has_undeclared));
-  if (has_undeclared) return connect::typed_value{.value = data::to_readable(out.schema, out.value)};
+  if (has_undeclared) return connect::typed_value{.value = values::to_readable(out.schema, out.value)};
   if (out.schema && type_of(out.schema).is_open) return with_record_error(read_through_json(*parsed_, payload));
   return out;
 }

@@ -6,10 +6,10 @@
 #include <optional>
 #include <string>
 
-#include "sql/records/reader.hpp"
-#include "sql/records/row_resolution.hpp"
 #include "core/schema/formats/avro_connect.hpp"
 #include "core/schema/formats/schema_cache.hpp"
+#include "sql/records/reader.hpp"
+#include "sql/records/row_resolution.hpp"
 
 namespace moldau::records {
 

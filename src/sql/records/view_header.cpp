@@ -34,12 +34,12 @@ value describe_view_type(const connect::schema& type) {
 }  // namespace
 
 std::string write_view_header(const view_types& from) {
-  return data::to_json(connect::value::map(
+  return values::to_json(connect::value::map(
       {{"name", from.name}, {"key", describe_view_type(from.key)}, {"value", describe_view_type(from.value)}}));
 }
 
 std::optional<view_types> read_view_header(std::string_view text) {
-  const auto json = data::parse_json(text);
+  const auto json = values::parse_json(text);
   if (!json || (*json)["value"].map_size() == 0) return std::nullopt;
   view_types out{.name = std::string((*json)["name"].text()),
                  .key = parse_json_type((*json)["key"]),

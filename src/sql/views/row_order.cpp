@@ -13,7 +13,7 @@ row_order::row_order(const plan& of) : order_(of.order) {
 
 row_order::position row_order::locate(std::string_view key, std::string_view row) const {
   const auto parse = [](std::string_view text) {
-    return data::parse_json(text, data::json_fractions::decimal).value();
+    return values::parse_json(text, values::json_fractions::decimal).value();
   };
   position out;
   const connect::value cells = order_.empty() ? connect::value() : parse(row);
@@ -36,7 +36,8 @@ bool row_order::operator()(const position& left, const position& right) const {
     if (one == other) continue;
     const sort_column how = i < order_.size() ? order_[i] : sort_column();
     if (one.is_null() || other.is_null()) return one.is_null() == how.has_nulls_first;
-    const bool is_less = rank(one) != rank(other) ? rank(one) < rank(other) : data::to_json(one) < data::to_json(other);
+    const bool is_less =
+        rank(one) != rank(other) ? rank(one) < rank(other) : values::to_json(one) < values::to_json(other);
     return is_less != how.is_descending;
   }
   return false;

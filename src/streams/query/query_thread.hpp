@@ -9,10 +9,10 @@
 #include <set>
 #include <thread>
 
+#include "core/rt/world.hpp"
 #include "moldau/client/io_thread.hpp"
 #include "moldau/client/options.hpp"
 #include "moldau/core/async_state.hpp"
-#include "core/rt/world.hpp"
 
 namespace moldau::streams {
 

@@ -45,7 +45,7 @@ struct row::content {
 
   static const connect::value& require(const row& from, std::string_view column) {
     const connect::value& all = columns_of(from);
-    if (const connect::value* const found = data::find_field(all, column)) {
+    if (const connect::value* const found = values::find_field(all, column)) {
       if (found->is_null()) refuse_column(column, "is null: check it with has() first");
       return *found;
     }
@@ -68,17 +68,17 @@ struct row::content {
 };
 
 result<row> row::parse(std::string_view json) {
-  MOLDAU_TRY_ASSIGN(connect::value parsed, data::parse_json(json, data::json_fractions::decimal));
+  MOLDAU_TRY_ASSIGN(connect::value parsed, values::parse_json(json, values::json_fractions::decimal));
   if (parsed.kind() != connect::value_kind::map) return connect::bad_data("a row must be a JSON object");
   return content::make_row(std::move(parsed));
 }
 
 std::string row::json() const {
-  return data::to_json(content::columns_of(*this));
+  return values::to_json(content::columns_of(*this));
 }
 
 bool row::has(std::string_view column) const {
-  const connect::value* const found = data::find_field(content::columns_of(*this), column);
+  const connect::value* const found = values::find_field(content::columns_of(*this), column);
   return found != nullptr && !found->is_null();
 }
 
@@ -115,11 +115,11 @@ bool row::boolean(std::string_view column) const {
 }
 
 std::int64_t row::timestamp_ms(std::string_view column) const {
-  using data::logical_kind;
+  using values::logical_kind;
   std::string iso = text(column);
   std::ranges::replace(iso, ' ', 'T');
   for (const logical_kind kind : {logical_kind::instant, logical_kind::local_timestamp, logical_kind::date}) {
-    auto time = data::read_time({.kind = kind, .fraction_digits = 9}, iso);
+    auto time = values::read_time({.kind = kind, .fraction_digits = 9}, iso);
     if (!time) continue;
     time->nanoseconds -= time->nanoseconds % 1'000'000;
     if (const auto ms = time->count(3)) return *ms;
@@ -132,7 +132,7 @@ std::string row::key(std::initializer_list<std::string_view> columns) const {
   std::vector<connect::value> texts;
   texts.reserve(columns.size());
   for (const std::string_view column : columns) texts.emplace_back(text(column));
-  return data::to_json(connect::value::array(texts));
+  return values::to_json(connect::value::array(texts));
 }
 
 row row::with_text(std::string_view column, std::string_view text) const {
@@ -152,7 +152,7 @@ row row::with_number(std::string_view column, double number) const {
 }
 
 row row::with_json(std::string_view column, std::string_view json) const {
-  const auto parsed = data::parse_json(json, data::json_fractions::decimal);
+  const auto parsed = values::parse_json(json, values::json_fractions::decimal);
   if (!parsed) refuse_column(column, "can't be set: " + parsed.error().message);
   return content::replace(*this, column, *parsed);
 }

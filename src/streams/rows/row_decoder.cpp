@@ -39,7 +39,7 @@ value without_placeholders(const value& row) {
 
 /// MongoDB's sources write a key, or its only field, as the text of Extended JSON.
 value open_key(const value& key) {
-  return data::simplify_extended_json(data::open_document({.value = key}).value);
+  return values::simplify_extended_json(values::open_document({.value = key}).value);
 }
 
 value to_text_key(const value& key) {
@@ -53,16 +53,16 @@ value to_text_key(const value& key) {
   for (std::size_t i = 0; i < key.map_size(); ++i) {
     columns.push_back(key.map_value(i).is_null() ? value() : value(column_text(key.map_value(i))));
   }
-  return data::to_json(value::array(columns));
+  return values::to_json(value::array(columns));
 }
 
 }  // namespace
 
 std::string column_text(const value& column) {
   if (column.kind() == value_kind::string) return std::string(column.text());
-  if (column.kind() != value_kind::bytes) return data::to_json(column);
+  if (column.kind() != value_kind::bytes) return values::to_json(column);
   std::string out;
-  data::append_base64(out, column.bytes());
+  values::append_base64(out, column.bytes());
   return out;
 }
 
@@ -84,7 +84,7 @@ result<std::optional<bytes_view>> row_decoder::decode(std::optional<bytes_view> 
   if (how_.part == row_part::text_key) {
     text_ = plain.text();
   } else {
-    MOLDAU_TRY(data::append_json(text_, plain));
+    MOLDAU_TRY(values::append_json(text_, plain));
   }
   return as_bytes(text_);
 }
@@ -110,9 +110,9 @@ result<connect::typed_value> row_decoder::read_content(bytes_view from) {
 
 result<value> row_decoder::read_row(bytes_view from) {
   MOLDAU_TRY_ASSIGN(const connect::typed_value content, read_content(from));
-  MOLDAU_TRY_ASSIGN(const data::row_change change, data::read_readable_row(content));
-  if (change.operation == data::row_operation::remove) return value();
-  if (change.operation == data::row_operation::truncate) {
+  MOLDAU_TRY_ASSIGN(const values::row_change change, values::read_readable_row(content));
+  if (change.operation == values::row_operation::remove) return value();
+  if (change.operation == values::row_operation::truncate) {
     return bad_data("the record says that its table was truncated, and " + std::string(truncation_advice));
   }
   const value& row = change.row.value;
@@ -124,7 +124,7 @@ result<value> row_decoder::read_row(bytes_view from) {
 
 result<value> row_decoder::read_key(bytes_view from) {
   MOLDAU_TRY_ASSIGN(const connect::typed_value content, read_content(from));
-  const value key = open_key(data::to_readable(content.schema, content.value));
+  const value key = open_key(values::to_readable(content.schema, content.value));
   return how_.part == row_part::text_key ? to_text_key(key) : key;
 }
 

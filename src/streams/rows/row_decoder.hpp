@@ -44,7 +44,7 @@ class row_decoder {
   [[nodiscard]] result<connect::value> read_key(bytes_view from);
 
   row_decoding how_;
-  records::detector detector_{data::json_fractions::decimal};
+  records::detector detector_{values::json_fractions::decimal};
   std::string text_;
 };
 

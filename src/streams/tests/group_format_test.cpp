@@ -3,11 +3,11 @@
 
 #include <array>
 
-#include "streams/runtime/group/group_assignment.hpp"
-#include "streams/runtime/group/group_format.hpp"
 #include "core/wire/reader.hpp"
 #include "core/wire/streams/subscription_info_data.hpp"
 #include "core/wire/writer.hpp"
+#include "streams/runtime/group/group_assignment.hpp"
+#include "streams/runtime/group/group_format.hpp"
 
 namespace moldau::streams {
 namespace {

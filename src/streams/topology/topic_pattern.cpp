@@ -7,11 +7,11 @@
 namespace moldau::streams {
 
 struct topic_pattern::compiled {
-  data::java_pattern expression;
+  values::java_pattern expression;
 };
 
 result<topic_pattern> topic_pattern::compile(const std::string& text) {
-  MOLDAU_TRY_ASSIGN(data::java_pattern expression, data::java_pattern::compile_for_topics(text));
+  MOLDAU_TRY_ASSIGN(values::java_pattern expression, values::java_pattern::compile_for_topics(text));
   topic_pattern out;
   out.compiled_ = std::make_shared<const compiled>(compiled{std::move(expression)});
   return out;

@@ -5,7 +5,7 @@
 namespace moldau::testing::fake {
 
 std::unique_ptr<rt::loop_thread> make_loop_thread() {
-  return rt_asio::start_loop_thread({});
+  return real_world::start_loop_thread({});
 }
 
 }  // namespace moldau::testing::fake

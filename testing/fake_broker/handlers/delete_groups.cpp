@@ -1,8 +1,8 @@
+#include "core/wire/protocol/delete_groups_request.hpp"
+#include "core/wire/protocol/delete_groups_response.hpp"
 #include "testing/fake_broker/apis.hpp"
 #include "testing/fake_broker/group_call.hpp"
 #include "testing/fake_broker/share_call.hpp"
-#include "core/wire/protocol/delete_groups_request.hpp"
-#include "core/wire/protocol/delete_groups_response.hpp"
 
 namespace moldau::testing::fake {
 

@@ -3,9 +3,9 @@
 #include <string_view>
 #include <utility>
 
-#include "testing/fake_broker/apis.hpp"
 #include "core/wire/protocol/describe_configs_request.hpp"
 #include "core/wire/protocol/describe_configs_response.hpp"
+#include "testing/fake_broker/apis.hpp"
 
 namespace moldau::testing::fake {
 namespace {

@@ -2,9 +2,9 @@
 #include <map>
 #include <string>
 
-#include "testing/fake_broker/apis.hpp"
 #include "core/wire/protocol/describe_log_dirs_request.hpp"
 #include "core/wire/protocol/describe_log_dirs_response.hpp"
+#include "testing/fake_broker/apis.hpp"
 
 namespace moldau::testing::fake {
 namespace {

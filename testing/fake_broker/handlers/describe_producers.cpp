@@ -1,6 +1,6 @@
-#include "testing/fake_broker/apis.hpp"
 #include "core/wire/protocol/describe_producers_request.hpp"
 #include "core/wire/protocol/describe_producers_response.hpp"
+#include "testing/fake_broker/apis.hpp"
 
 namespace moldau::testing::fake {
 

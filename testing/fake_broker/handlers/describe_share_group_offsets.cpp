@@ -1,10 +1,10 @@
 #include <algorithm>
 
+#include "core/wire/protocol/describe_share_group_offsets_request.hpp"
+#include "core/wire/protocol/describe_share_group_offsets_response.hpp"
 #include "testing/fake_broker/apis.hpp"
 #include "testing/fake_broker/group_call.hpp"
 #include "testing/fake_broker/share_call.hpp"
-#include "core/wire/protocol/describe_share_group_offsets_request.hpp"
-#include "core/wire/protocol/describe_share_group_offsets_response.hpp"
 
 namespace moldau::testing::fake {
 

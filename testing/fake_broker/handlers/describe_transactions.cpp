@@ -1,7 +1,7 @@
-#include "testing/fake_broker/apis.hpp"
-#include "testing/fake_broker/transaction_call.hpp"
 #include "core/wire/protocol/describe_transactions_request.hpp"
 #include "core/wire/protocol/describe_transactions_response.hpp"
+#include "testing/fake_broker/apis.hpp"
+#include "testing/fake_broker/transaction_call.hpp"
 
 namespace moldau::testing::fake {
 

@@ -1,9 +1,9 @@
 #include <algorithm>
 #include <any>
 
-#include "testing/fake_broker/apis.hpp"
 #include "core/wire/protocol/fetch_request.hpp"
 #include "core/wire/protocol/fetch_response.hpp"
+#include "testing/fake_broker/apis.hpp"
 
 namespace moldau::testing::fake {
 namespace {

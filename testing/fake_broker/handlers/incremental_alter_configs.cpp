@@ -1,6 +1,6 @@
-#include "testing/fake_broker/apis.hpp"
 #include "core/wire/protocol/incremental_alter_configs_request.hpp"
 #include "core/wire/protocol/incremental_alter_configs_response.hpp"
+#include "testing/fake_broker/apis.hpp"
 
 namespace moldau::testing::fake {
 namespace {

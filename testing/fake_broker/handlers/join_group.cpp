@@ -1,9 +1,9 @@
 #include <algorithm>
 
-#include "testing/fake_broker/apis.hpp"
-#include "testing/fake_broker/group_call.hpp"
 #include "core/wire/protocol/join_group_request.hpp"
 #include "core/wire/protocol/join_group_response.hpp"
+#include "testing/fake_broker/apis.hpp"
+#include "testing/fake_broker/group_call.hpp"
 
 namespace moldau::testing::fake {
 namespace {

@@ -1,7 +1,7 @@
-#include "testing/fake_broker/apis.hpp"
-#include "testing/fake_broker/group_call.hpp"
 #include "core/wire/protocol/leave_group_request.hpp"
 #include "core/wire/protocol/leave_group_response.hpp"
+#include "testing/fake_broker/apis.hpp"
+#include "testing/fake_broker/group_call.hpp"
 
 namespace moldau::testing::fake {
 namespace {

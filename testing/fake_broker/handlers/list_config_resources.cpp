@@ -1,9 +1,9 @@
 #include <algorithm>
 #include <string>
 
-#include "testing/fake_broker/apis.hpp"
 #include "core/wire/protocol/list_config_resources_request.hpp"
 #include "core/wire/protocol/list_config_resources_response.hpp"
+#include "testing/fake_broker/apis.hpp"
 
 namespace moldau::testing::fake {
 namespace {

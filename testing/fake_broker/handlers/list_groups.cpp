@@ -1,9 +1,9 @@
 #include <algorithm>
 
-#include "testing/fake_broker/apis.hpp"
-#include "testing/fake_broker/share_call.hpp"
 #include "core/wire/protocol/list_groups_request.hpp"
 #include "core/wire/protocol/list_groups_response.hpp"
+#include "testing/fake_broker/apis.hpp"
+#include "testing/fake_broker/share_call.hpp"
 
 namespace moldau::testing::fake {
 

@@ -1,6 +1,6 @@
-#include "testing/fake_broker/apis.hpp"
 #include "core/wire/protocol/list_transactions_request.hpp"
 #include "core/wire/protocol/list_transactions_response.hpp"
+#include "testing/fake_broker/apis.hpp"
 
 #include <algorithm>
 #include <array>

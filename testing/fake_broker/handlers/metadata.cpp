@@ -1,7 +1,7 @@
 #include "core/base/topic_name.hpp"
-#include "testing/fake_broker/apis.hpp"
 #include "core/wire/protocol/metadata_request.hpp"
 #include "core/wire/protocol/metadata_response.hpp"
+#include "testing/fake_broker/apis.hpp"
 
 namespace moldau::testing::fake {
 namespace {

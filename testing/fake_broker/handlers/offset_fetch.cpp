@@ -1,10 +1,10 @@
 #include <map>
 #include <set>
 
-#include "testing/fake_broker/apis.hpp"
-#include "testing/fake_broker/group_call.hpp"
 #include "core/wire/protocol/offset_fetch_request.hpp"
 #include "core/wire/protocol/offset_fetch_response.hpp"
+#include "testing/fake_broker/apis.hpp"
+#include "testing/fake_broker/group_call.hpp"
 
 namespace moldau::testing::fake {
 namespace {

@@ -1,6 +1,6 @@
-#include "testing/fake_broker/apis.hpp"
 #include "core/wire/protocol/offset_for_leader_epoch_request.hpp"
 #include "core/wire/protocol/offset_for_leader_epoch_response.hpp"
+#include "testing/fake_broker/apis.hpp"
 
 namespace moldau::testing::fake {
 

@@ -1,7 +1,7 @@
-#include "testing/fake_broker/apis.hpp"
 #include "core/wire/protocol/produce_request.hpp"
 #include "core/wire/protocol/produce_response.hpp"
 #include "core/wire/record_batch.hpp"
+#include "testing/fake_broker/apis.hpp"
 
 namespace moldau::testing::fake {
 namespace {

@@ -1,7 +1,7 @@
-#include "testing/fake_broker/apis.hpp"
-#include "testing/fake_broker/share_call.hpp"
 #include "core/wire/protocol/share_acknowledge_request.hpp"
 #include "core/wire/protocol/share_acknowledge_response.hpp"
+#include "testing/fake_broker/apis.hpp"
+#include "testing/fake_broker/share_call.hpp"
 
 namespace moldau::testing::fake {
 

@@ -1,10 +1,10 @@
 #include <algorithm>
 #include <any>
 
-#include "testing/fake_broker/apis.hpp"
-#include "testing/fake_broker/share_call.hpp"
 #include "core/wire/protocol/share_fetch_request.hpp"
 #include "core/wire/protocol/share_fetch_response.hpp"
+#include "testing/fake_broker/apis.hpp"
+#include "testing/fake_broker/share_call.hpp"
 
 namespace moldau::testing::fake {
 

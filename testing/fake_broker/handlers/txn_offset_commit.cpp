@@ -1,7 +1,7 @@
-#include "testing/fake_broker/apis.hpp"
-#include "testing/fake_broker/transaction_call.hpp"
 #include "core/wire/protocol/txn_offset_commit_request.hpp"
 #include "core/wire/protocol/txn_offset_commit_response.hpp"
+#include "testing/fake_broker/apis.hpp"
+#include "testing/fake_broker/transaction_call.hpp"
 
 namespace moldau::testing::fake {
 

@@ -3,9 +3,9 @@
 #include <map>
 #include <string>
 
-#include "testing/fake_broker/apis.hpp"
 #include "core/wire/protocol/update_features_request.hpp"
 #include "core/wire/protocol/update_features_response.hpp"
+#include "testing/fake_broker/apis.hpp"
 
 namespace moldau::testing::fake {
 namespace {

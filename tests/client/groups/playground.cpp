@@ -2,13 +2,13 @@
 
 #include <algorithm>
 
-#include "moldau/core/world.hpp"
 #include "core/peer/connection.hpp"
 #include "core/wire/batch_builder.hpp"
 #include "core/wire/protocol/create_topics_request.hpp"
 #include "core/wire/protocol/create_topics_response.hpp"
 #include "core/wire/protocol/produce_request.hpp"
 #include "core/wire/protocol/produce_response.hpp"
+#include "moldau/core/world.hpp"
 
 namespace moldau::client {
 namespace {

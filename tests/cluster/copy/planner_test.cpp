@@ -12,8 +12,8 @@
 #include <random>
 #include <utility>
 
-#include "server/broker/access/authorizer.hpp"
 #include "admin/copy/messages.hpp"
+#include "server/broker/access/authorizer.hpp"
 
 namespace moldau::copy {
 namespace {

@@ -6,10 +6,10 @@
 #include <set>
 #include <string>
 
-#include "moldau/client/transaction.hpp"
-#include "tests/cluster/mirror/sites.hpp"
 #include "core/wire/protocol/txn_offset_commit_request.hpp"
 #include "core/wire/protocol/txn_offset_commit_response.hpp"
+#include "moldau/client/transaction.hpp"
+#include "tests/cluster/mirror/sites.hpp"
 
 namespace moldau::mirror {
 namespace {

@@ -7,9 +7,9 @@
 #include <chrono>
 #include <stdexcept>
 
+#include "admin/mirror/blocking.hpp"
 #include "server/broker/node.hpp"
 #include "server/metadata/image.hpp"
-#include "admin/mirror/blocking.hpp"
 
 namespace moldau::mirror {
 namespace {

@@ -70,8 +70,8 @@ result<value> run_case(const value& request) {
 int main() {
   using moldau::connect::value;
   for (std::string line; std::getline(std::cin, line);) {
-    const auto response = moldau::connect::run_case(moldau::data::parse_json(line).value());
-    std::cout << moldau::data::to_json(response ? *response : value::map({{"error", response.error().message}}))
+    const auto response = moldau::connect::run_case(moldau::values::parse_json(line).value());
+    std::cout << moldau::values::to_json(response ? *response : value::map({{"error", response.error().message}}))
               << '\n';
   }
 }

@@ -5,14 +5,14 @@
 #include <chrono>
 #include <optional>
 
+#include "core/wire/protocol/describe_log_dirs_request.hpp"
+#include "core/wire/protocol/describe_log_dirs_response.hpp"
 #include "server/broker/directories/directory_health.hpp"
 #include "server/broker/node.hpp"
 #include "server/storage/log_manager.hpp"
 #include "tests/sim/broker_group.hpp"
 #include "tests/sim/cluster_operator.hpp"
 #include "tests/sim/session.hpp"
-#include "core/wire/protocol/describe_log_dirs_request.hpp"
-#include "core/wire/protocol/describe_log_dirs_response.hpp"
 
 namespace moldau::scenarios {
 namespace {

@@ -10,6 +10,7 @@
 #include <string>
 #include <vector>
 
+#include "core/wire/directory_status.hpp"
 #include "server/broker/directories/directory_health.hpp"
 #include "server/broker/node.hpp"
 #include "server/metadata/reassignment.hpp"
@@ -19,7 +20,6 @@
 #include "tests/sim/cluster_operator.hpp"
 #include "tests/sim/disk_faults.hpp"
 #include "tests/sim/replica_checker.hpp"
-#include "core/wire/directory_status.hpp"
 
 namespace moldau::scenarios {
 namespace {

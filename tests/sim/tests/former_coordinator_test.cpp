@@ -10,15 +10,15 @@
 #include <utility>
 #include <vector>
 
-#include "server/broker/node.hpp"
+#include "core/wire/protocol/offset_fetch_request.hpp"
+#include "core/wire/protocol/offset_fetch_response.hpp"
 #include "moldau/client/admin.hpp"
+#include "server/broker/node.hpp"
 #include "server/replica/partition.hpp"
 #include "tests/sim/broker_group.hpp"
 #include "tests/sim/cluster_operator.hpp"
 #include "tests/sim/disk_faults.hpp"
 #include "tests/sim/session.hpp"
-#include "core/wire/protocol/offset_fetch_request.hpp"
-#include "core/wire/protocol/offset_fetch_response.hpp"
 
 namespace moldau::scenarios {
 namespace {

@@ -10,16 +10,16 @@
 #include <utility>
 #include <vector>
 
+#include "core/wire/protocol/find_coordinator_request.hpp"
+#include "core/wire/protocol/find_coordinator_response.hpp"
+#include "core/wire/protocol/offset_commit_request.hpp"
+#include "core/wire/protocol/offset_commit_response.hpp"
 #include "server/broker/node.hpp"
 #include "server/broker/shard.hpp"
 #include "tests/sim/broker_group.hpp"
 #include "tests/sim/cluster_operator.hpp"
 #include "tests/sim/disk_faults.hpp"
 #include "tests/sim/session.hpp"
-#include "core/wire/protocol/find_coordinator_request.hpp"
-#include "core/wire/protocol/find_coordinator_response.hpp"
-#include "core/wire/protocol/offset_commit_request.hpp"
-#include "core/wire/protocol/offset_commit_response.hpp"
 
 namespace moldau::scenarios {
 namespace {

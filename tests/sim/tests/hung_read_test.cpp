@@ -8,14 +8,14 @@
 #include <string>
 #include <utility>
 
-#include "tests/sim/broker_group.hpp"
-#include "tests/sim/cluster_operator.hpp"
-#include "tests/sim/disk_faults.hpp"
-#include "tests/sim/session.hpp"
 #include "core/wire/protocol/fetch_request.hpp"
 #include "core/wire/protocol/fetch_response.hpp"
 #include "core/wire/protocol/list_offsets_request.hpp"
 #include "core/wire/protocol/list_offsets_response.hpp"
+#include "tests/sim/broker_group.hpp"
+#include "tests/sim/cluster_operator.hpp"
+#include "tests/sim/disk_faults.hpp"
+#include "tests/sim/session.hpp"
 
 namespace moldau::scenarios {
 namespace {

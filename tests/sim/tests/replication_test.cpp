@@ -10,6 +10,11 @@
 #include <string>
 #include <vector>
 
+#include "core/wire/batch_builder.hpp"
+#include "core/wire/protocol/fetch_request.hpp"
+#include "core/wire/protocol/fetch_response.hpp"
+#include "core/wire/protocol/vote_request.hpp"
+#include "core/wire/protocol/vote_response.hpp"
 #include "server/broker/admin_port.hpp"
 #include "server/broker/fetch_session.hpp"
 #include "server/broker/node.hpp"
@@ -22,11 +27,6 @@
 #include "tests/sim/cluster_operator.hpp"
 #include "tests/sim/replica_checker.hpp"
 #include "tests/sim/session.hpp"
-#include "core/wire/batch_builder.hpp"
-#include "core/wire/protocol/fetch_request.hpp"
-#include "core/wire/protocol/fetch_response.hpp"
-#include "core/wire/protocol/vote_request.hpp"
-#include "core/wire/protocol/vote_response.hpp"
 
 namespace moldau::scenarios {
 namespace {

@@ -3,10 +3,6 @@
 
 #include <chrono>
 
-#include "server/metadata/image.hpp"
-#include "server/metadata/reassignment.hpp"
-#include "tests/sim/cluster_operator.hpp"
-#include "tests/sim/share_clients.hpp"
 #include "core/wire/protocol/alter_share_group_offsets_request.hpp"
 #include "core/wire/protocol/alter_share_group_offsets_response.hpp"
 #include "core/wire/protocol/find_coordinator_request.hpp"
@@ -15,6 +11,10 @@
 #include "core/wire/protocol/share_acknowledge_response.hpp"
 #include "core/wire/protocol/share_fetch_request.hpp"
 #include "core/wire/protocol/share_fetch_response.hpp"
+#include "server/metadata/image.hpp"
+#include "server/metadata/reassignment.hpp"
+#include "tests/sim/cluster_operator.hpp"
+#include "tests/sim/share_clients.hpp"
 
 namespace moldau::scenarios {
 namespace {

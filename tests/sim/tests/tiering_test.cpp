@@ -2,14 +2,14 @@
 
 #include <chrono>
 
+#include "core/wire/protocol/fetch_request.hpp"
+#include "core/wire/protocol/fetch_response.hpp"
 #include "server/broker/node.hpp"
 #include "server/metadata/image.hpp"
 #include "server/metadata/remote_log.hpp"
 #include "server/replica/partition.hpp"
 #include "tests/sim/session.hpp"
 #include "tests/sim/tiering_checks.hpp"
-#include "core/wire/protocol/fetch_request.hpp"
-#include "core/wire/protocol/fetch_response.hpp"
 
 namespace moldau::scenarios {
 namespace {

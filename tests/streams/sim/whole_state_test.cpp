@@ -105,7 +105,7 @@ TEST_F(WholeState, SettingTheTimeBackReopensOnlyLaterWindowsWithTheirRows) {
   offset& position = commits.at({"app-s-repartition", partition_id(0)}).offset;
   position = offset(position.value() - 2);
   cluster_.get(cluster_.admin().alter_group_offsets("app", commits));
-  add_note(text(data::stream_time_note) + number_text(start_ms_ + 12'000));
+  add_note(text(values::stream_time_note) + number_text(start_ms_ + 12'000));
   write_at({13, 20});
   ASSERT_EQ(run(counting_windows()), "");
   EXPECT_TRUE(a_.has_warned("closed windows of store s reopen"));
@@ -184,7 +184,7 @@ TEST_F(WholeState, AnAcceptedLossCountsOnce) {
   for (int round = 0; round < 2; ++round) {
     cluster_.get(cluster_.admin().delete_topics({"app-s-changelog"}));
     EXPECT_THAT(run(copying({"s"})), HasSubstr("--to +0 --accept-state-loss --execute"));
-    add_note(text(data::state_loss_note));
+    add_note(text(values::state_loss_note));
     write_at({2});
     EXPECT_EQ(run(copying({"s"})), "");
   }

@@ -28,7 +28,7 @@ std::string read_csv(std::string_view bytes, const connect::properties& given = 
     if (!row->problem.empty()) out += "[" + row->problem + "]";
     if (row->value.is_null()) continue;
     std::string text;
-    data::append_java_text(text, row->value);
+    values::append_java_text(text, row->value);
     out += text.substr(std::string_view("Struct").size());
   }
   return out;

@@ -15,8 +15,8 @@
 #include "admin/cli/text/json_text.hpp"
 #include "admin/cli/text/table.hpp"
 #include "admin/cli/text/timestamps.hpp"
-#include "moldau/client/admin.hpp"
 #include "admin/operations/rebalances.hpp"
+#include "moldau/client/admin.hpp"
 
 namespace moldau::cli {
 

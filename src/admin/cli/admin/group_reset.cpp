@@ -20,7 +20,7 @@ namespace {
 bool is_commit_of_streams(const std::string& metadata) {
   constexpr std::string_view signature{"\0\0\0\0\1", 5};
   constexpr std::size_t signature_at = 9;
-  const std::string decoded = data::from_base64(metadata.substr(0, metadata.find(' '))).value_or("");
+  const std::string decoded = values::from_base64(metadata.substr(0, metadata.find(' '))).value_or("");
   return decoded.size() > signature_at && decoded.front() == 2 && decoded.substr(signature_at).starts_with(signature);
 }
 
@@ -51,11 +51,11 @@ result<std::map<topic_partition, client::committed_offset>> plan_reset_commits(
         "--stream-time and --accept-state-loss are more precise");
     return out;
   }
-  std::string notes(streams.accepts_state_loss ? data::state_loss_note : "");
+  std::string notes(streams.accepts_state_loss ? values::state_loss_note : "");
   if (streams.stream_time) {
     const std::string_view text = *streams.stream_time;
     MOLDAU_TRY_ASSIGN(const std::int64_t time_ms, parse_timestamp(text.substr(text.starts_with('@') ? 1 : 0)));
-    notes += fmt::format("{}{}", data::stream_time_note, time_ms);
+    notes += fmt::format("{}{}", values::stream_time_note, time_ms);
   }
   if (told.to.starts_with('+') && told.to != "+0") {
     io::note(

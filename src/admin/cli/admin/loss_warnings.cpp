@@ -9,10 +9,10 @@
 
 #include "admin/cli/admin/redrive_progress.hpp"
 #include "admin/cli/io/io_progress.hpp"
-#include "core/config/definition.hpp"
-#include "moldau/connect/config.hpp"
 #include "admin/operations/service_topics.hpp"
 #include "admin/operations/setting_effects.hpp"
+#include "core/config/definition.hpp"
+#include "moldau/connect/config.hpp"
 
 namespace moldau::cli {
 namespace {

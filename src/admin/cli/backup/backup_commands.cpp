@@ -10,7 +10,6 @@
 
 #include "admin/backup/create.hpp"
 #include "admin/backup/restore.hpp"
-#include "server/balance/plan.hpp"
 #include "admin/cli/admin/loss_warnings.hpp"
 #include "admin/cli/backup/real_timing.hpp"
 #include "admin/cli/io/io.hpp"
@@ -19,6 +18,7 @@
 #include "admin/cli/io/io_thread.hpp"
 #include "admin/cli/text/json_text.hpp"
 #include "admin/cli/text/table.hpp"
+#include "server/balance/plan.hpp"
 
 namespace moldau::cli {
 namespace {

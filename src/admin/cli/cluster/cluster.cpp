@@ -11,9 +11,9 @@
 #include "admin/cli/text/json_text.hpp"
 #include "admin/cli/text/table.hpp"
 #include "admin/cli/text/timestamps.hpp"
-#include "moldau/client/admin.hpp"
 #include "admin/operations/quorum.hpp"
 #include "admin/operations/risks.hpp"
+#include "moldau/client/admin.hpp"
 
 namespace moldau::cli {
 

@@ -9,13 +9,13 @@
 #include <utility>
 #include <vector>
 
-#include "server/balance/plan.hpp"
 #include "admin/cli/cluster/cluster_commands.hpp"
 #include "admin/cli/cluster/cluster_state.hpp"
 #include "admin/cli/io/io_progress.hpp"
 #include "admin/cli/text/json_text.hpp"
 #include "admin/cli/text/table.hpp"
 #include "admin/operations/traffic.hpp"
+#include "server/balance/plan.hpp"
 
 namespace moldau::cli {
 namespace {

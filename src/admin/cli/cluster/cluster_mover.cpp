@@ -109,7 +109,7 @@ result<void> cluster_mover::start(moves wave) {
 result<void> cluster_mover::await(moves wave, moves waiting, move_progress& progress) {
   std::vector<balance::move> moving(wave.begin(), wave.end());
   std::int64_t next_reading_ms = 0;
-  for (std::int64_t poll_ms = move_poll_ms_min;; poll_ms = data::backoff_ms(poll_ms, 1, move_poll_ms_max)) {
+  for (std::int64_t poll_ms = move_poll_ms_min;; poll_ms = values::backoff_ms(poll_ms, 1, move_poll_ms_max)) {
     MOLDAU_TRY(retry([&]() -> result<void> {
       MOLDAU_TRY_ASSIGN(const auto listed, admin_.list_reassignments().get());
       std::erase_if(moving, [&](const balance::move& one) { return !listed.contains(one.name); });

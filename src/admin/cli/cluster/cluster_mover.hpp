@@ -9,12 +9,12 @@
 #include <string>
 #include <vector>
 
-#include "server/balance/plan.hpp"
 #include "admin/cli/cluster/cluster_throttles.hpp"
 #include "admin/cli/cluster/move_progress.hpp"
 #include "admin/cli/io/io.hpp"
 #include "moldau/client/admin.hpp"
 #include "moldau/core/result.hpp"
+#include "server/balance/plan.hpp"
 
 namespace moldau::cli {
 

@@ -8,13 +8,13 @@
 #include <set>
 #include <utility>
 
-#include "server/balance/plan.hpp"
 #include "admin/cli/cluster/cluster_mover.hpp"
 #include "admin/cli/cluster/cluster_placement.hpp"
 #include "admin/cli/cluster/cluster_state.hpp"
 #include "admin/cli/io/io_progress.hpp"
 #include "admin/cli/text/json_text.hpp"
 #include "admin/cli/text/table.hpp"
+#include "server/balance/plan.hpp"
 
 namespace moldau::cli {
 namespace {

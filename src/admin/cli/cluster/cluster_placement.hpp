@@ -6,9 +6,9 @@
 #include <utility>
 #include <vector>
 
-#include "server/balance/plan.hpp"
 #include "moldau/client/admin.hpp"
 #include "moldau/core/result.hpp"
+#include "server/balance/plan.hpp"
 
 /// Reads where replicas are and how large, for the commands that move them.
 namespace moldau::cli {

@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
-#include "server/balance/throttles.hpp"
 #include "admin/cli/cluster/cluster_placement.hpp"
+#include "server/balance/throttles.hpp"
 
 namespace moldau::cli {
 

@@ -9,9 +9,9 @@
 #include <utility>
 #include <vector>
 
-#include "server/balance/plan.hpp"
 #include "moldau/client/admin.hpp"
 #include "moldau/core/result.hpp"
+#include "server/balance/plan.hpp"
 
 namespace moldau::cli {
 

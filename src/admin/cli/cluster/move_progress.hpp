@@ -8,8 +8,8 @@
 #include <utility>
 #include <vector>
 
-#include "server/balance/plan.hpp"
 #include "admin/cli/cluster/cluster_placement.hpp"
+#include "server/balance/plan.hpp"
 
 namespace moldau::cli {
 

@@ -8,8 +8,8 @@
 #include <string_view>
 
 #include "admin/cli/text/table.hpp"
-#include "server/metadata/reassignment.hpp"
 #include "admin/operations/risks.hpp"
+#include "server/metadata/reassignment.hpp"
 
 namespace moldau::cli {
 namespace {

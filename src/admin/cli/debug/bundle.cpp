@@ -23,10 +23,10 @@
 #include "admin/cli/io/io_progress.hpp"
 #include "admin/cli/services/connect_transport.hpp"
 #include "admin/cli/text/table.hpp"
-#include "core/config/text.hpp"
-#include "connect/url_secrets.hpp"
-#include "core/values/percent_encoding.hpp"
 #include "admin/operations/connect_cluster.hpp"
+#include "connect/url_secrets.hpp"
+#include "core/config/text.hpp"
+#include "core/values/percent_encoding.hpp"
 
 namespace moldau::cli {
 namespace {
@@ -165,7 +165,7 @@ struct bundle_collector {
             errc::invalid_argument,
             fmt::format("{} isn't text. --log takes a node's messages, and no segment or compressed file", path));
       add_file(fmt::format("logs/{}-{:.50}", index + 1,
-                           path == "-" ? "input" : data::percent_encode(path.substr(path.rfind('/') + 1))),
+                           path == "-" ? "input" : values::percent_encode(path.substr(path.rfind('/') + 1))),
                mask_log(text));
     }
     return {};

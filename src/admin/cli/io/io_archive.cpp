@@ -8,8 +8,8 @@
 #include <cerrno>
 #include <cstring>
 
-#include "core/base/assert.hpp"
 #include "admin/cli/io/io.hpp"
+#include "core/base/assert.hpp"
 
 namespace moldau::cli::io {
 namespace {

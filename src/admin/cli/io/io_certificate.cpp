@@ -1,8 +1,8 @@
 #include "admin/cli/io/io_certificate.hpp"
 
-#include "moldau/client/io_thread.hpp"
 #include "core/rt/loop_thread.hpp"
 #include "core/security/tls/context.hpp"
+#include "moldau/client/io_thread.hpp"
 
 namespace moldau::cli::io {
 

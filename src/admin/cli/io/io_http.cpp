@@ -4,11 +4,11 @@
 #include <utility>
 
 #include "core/http/client.hpp"
-#include "moldau/client/io_thread.hpp"
 #include "core/rt/loop_thread.hpp"
 #include "core/rt/spawn.hpp"
 #include "core/security/basic_auth.hpp"
 #include "core/security/tls/https.hpp"
+#include "moldau/client/io_thread.hpp"
 
 namespace moldau::cli::io {
 namespace {

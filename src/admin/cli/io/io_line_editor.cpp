@@ -10,9 +10,9 @@
 #include <cstring>
 #include <memory>
 
-#include "core/base/assert.hpp"
 #include "admin/cli/io/io.hpp"
 #include "admin/cli/io/io_progress.hpp"
+#include "core/base/assert.hpp"
 
 namespace moldau::cli::io {
 namespace {

@@ -5,12 +5,13 @@
 #include <functional>
 #include <limits>
 
-#include "core/bytes/endian.hpp"
 #include "admin/cli/commands.hpp"
 #include "admin/cli/io/io.hpp"
 #include "admin/cli/text/json_text.hpp"
 #include "admin/cli/text/table.hpp"
 #include "admin/cli/text/timestamps.hpp"
+#include "core/bytes/endian.hpp"
+#include "core/wire/record_reader.hpp"
 #include "server/offline/describe.hpp"
 #include "server/offline/segment_walk.hpp"
 #include "server/raft/snapshot.hpp"
@@ -20,7 +21,6 @@
 #include "server/storage/producer_state.hpp"
 #include "server/storage/time_index.hpp"
 #include "server/storage/txn_index.hpp"
-#include "core/wire/record_reader.hpp"
 
 namespace moldau::cli {
 

@@ -9,13 +9,13 @@
 #include <optional>
 #include <utility>
 
-#include "server/balance/plan.hpp"
 #include "admin/cli/admin/loss_warnings.hpp"
 #include "admin/cli/cluster/cluster_state.hpp"
 #include "admin/cli/io/io_progress.hpp"
 #include "admin/cli/text/json_text.hpp"
 #include "admin/cli/text/table.hpp"
 #include "moldau/client/admin.hpp"
+#include "server/balance/plan.hpp"
 #include "server/offline/strays.hpp"
 
 namespace moldau::cli {

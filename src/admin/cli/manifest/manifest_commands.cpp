@@ -22,11 +22,11 @@
 #include "admin/cli/services/connect_transport.hpp"
 #include "admin/cli/text/table.hpp"
 #include "admin/cli/text/units.hpp"
-#include "core/config/text.hpp"
 #include "admin/copy/messages.hpp"
 #include "admin/manifest/binding.hpp"
 #include "admin/manifest/cluster.hpp"
 #include "admin/manifest/files.hpp"
+#include "core/config/text.hpp"
 #include "core/security/sasl/client_settings.hpp"
 
 namespace moldau::cli {

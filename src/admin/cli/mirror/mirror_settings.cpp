@@ -6,14 +6,14 @@
 #include <charconv>
 #include <utility>
 
-#include "core/base/nearest.hpp"
 #include "admin/cli/io/io.hpp"
 #include "admin/cli/io/io_progress.hpp"
 #include "admin/cli/mirror/mirror.hpp"
 #include "admin/cli/mirror/mirror_commands.hpp"
+#include "admin/mirror/topics.hpp"
+#include "core/base/nearest.hpp"
 #include "core/config/property_parser.hpp"
 #include "core/config/text.hpp"
-#include "admin/mirror/topics.hpp"
 
 namespace moldau::cli {
 namespace {

@@ -15,9 +15,9 @@
 #include "admin/cli/jaas_login.hpp"
 #include "admin/cli/profile/profile_store.hpp"
 #include "admin/cli/profile/same_cluster.hpp"
+#include "admin/operations/hosts.hpp"
 #include "core/config/text.hpp"
 #include "core/http/client.hpp"
-#include "admin/operations/hosts.hpp"
 #include "core/security/sasl/client_settings.hpp"
 #include "core/security/tls/settings.hpp"
 

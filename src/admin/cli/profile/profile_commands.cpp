@@ -14,8 +14,8 @@
 #include "admin/cli/profile/profile_store.hpp"
 #include "admin/cli/text/json_text.hpp"
 #include "admin/cli/text/table.hpp"
-#include "core/config/text.hpp"
 #include "connect/setting_secrets.hpp"
+#include "core/config/text.hpp"
 
 namespace moldau::cli {
 namespace {

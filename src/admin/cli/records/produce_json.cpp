@@ -5,10 +5,10 @@
 #include <algorithm>
 
 #include "admin/cli/parser/suggest.hpp"
+#include "core/schema/formats/id_headers.hpp"
 #include "core/values/base64.hpp"
 #include "core/values/json.hpp"
 #include "moldau/schema/framing.hpp"
-#include "core/schema/formats/id_headers.hpp"
 
 namespace moldau::cli {
 namespace {
@@ -33,9 +33,9 @@ result<void> check_fields(const json& from) {
 
 /// The JSON of one member, with the digits that its numbers have in `source`.
 result<std::string> exact_member(std::string_view source, const std::string& name) {
-  const auto whole = data::parse_json(source);
+  const auto whole = values::parse_json(source);
   if (!whole) return fail(errc::invalid_argument, whole.error().message);
-  return data::to_json((*whole)[name]);
+  return values::to_json((*whole)[name]);
 }
 
 }  // namespace
@@ -51,7 +51,7 @@ result<std::string> json_record_parser::encode_exported(const json& from, const 
   const std::string text = from[part].get<std::string>();
   // The stored bytes count unless somebody has edited the text.
   if (const auto stored = from.find(part + "_base64"); stored != from.end()) {
-    const auto bytes = stored->is_string() ? data::from_base64(stored->get<std::string>()) : std::nullopt;
+    const auto bytes = stored->is_string() ? values::from_base64(stored->get<std::string>()) : std::nullopt;
     if (!bytes) return fail(errc::invalid_argument, fmt::format(R"("{}_base64" isn't base64)", part));
     if (!decoder_) {
       MOLDAU_TRY_ASSIGN(decoder_, schema_decoder::open(context_));

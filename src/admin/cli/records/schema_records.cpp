@@ -5,20 +5,20 @@
 #include "admin/cli/records/record_types.hpp"
 #include "admin/cli/services/schema.hpp"
 #include "admin/cli/text/table.hpp"
+#include "core/schema/formats/schema_cache.hpp"
 #include "core/values/change_event.hpp"
 #include "moldau/connect/config.hpp"
 #include "moldau/schema/framing.hpp"
 #include "sql/records/reader.hpp"
 #include "sql/records/row_text.hpp"
 #include "sql/records/schema_resolver.hpp"
-#include "core/schema/formats/schema_cache.hpp"
 
 namespace moldau::cli {
 namespace {
 
 records::reader make_row_reader(bool is_key, std::optional<schema::registry_client> registry) {
   return records::reader(
-      {.is_key = is_key, .registry = std::move(registry), .fractions = data::json_fractions::float64});
+      {.is_key = is_key, .registry = std::move(registry), .fractions = values::json_fractions::float64});
 }
 
 std::unexpected<error> decoding_failure(const error& why) {
@@ -101,11 +101,12 @@ result<std::optional<std::string>> schema_decoder::decode_row(const record_view&
     append_as(hex, record_type::hex, got->content.value.bytes());
     return hex;
   }
-  if (got->form == form::text || (got->form == form::json && !as_json && !data::is_change_event(got->content.value))) {
+  if (got->form == form::text ||
+      (got->form == form::json && !as_json && !values::is_change_event(got->content.value))) {
     return std::nullopt;
   }
   const connect::value row = records::readable_row(got->content);
-  return as_json ? data::to_json(row) : records::row_text(row);
+  return as_json ? values::to_json(row) : records::row_text(row);
 }
 
 }  // namespace moldau::cli

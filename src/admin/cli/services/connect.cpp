@@ -10,8 +10,8 @@
 #include "admin/cli/io/io_http.hpp"
 #include "admin/cli/text/json_text.hpp"
 #include "admin/cli/text/table.hpp"
-#include "core/config/property_parser.hpp"
 #include "connect/plain_trace.hpp"
+#include "core/config/property_parser.hpp"
 #include "core/values/percent_encoding.hpp"
 
 namespace moldau::cli {
@@ -74,7 +74,7 @@ template <typename Body>
 int for_each_name(const context& in, const connector_arguments& told, Body body) {
   int code = exit_ok;
   for (const std::string& name : told.names) {
-    const result<json> done = body("/connectors/" + data::percent_encode(name));
+    const result<json> done = body("/connectors/" + values::percent_encode(name));
     if (!done) {
       code = report(done.error(), name);
     } else if (in.output == output_form::json && !done->is_null()) {
@@ -156,8 +156,9 @@ int connect_create(const context& in, const connector_arguments& told) {
   const auto connector = read_connector(told);
   if (!connector) return report(connector.error());
   const auto& [name, config] = *connector;
-  auto made = ask_worker(
-      in, told, "PUT", fmt::format("/connectors/{}/config?warnings=true", data::percent_encode(name)), to_line(config));
+  auto made =
+      ask_worker(in, told, "PUT", fmt::format("/connectors/{}/config?warnings=true", values::percent_encode(name)),
+                 to_line(config));
   if (!made) return report(made.error());
   if (made->contains("warnings")) {
     for (const json& one : made->at("warnings")) {

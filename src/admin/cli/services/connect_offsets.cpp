@@ -125,7 +125,7 @@ void warn_of_skipped_records(sink_positions before, const sink_positions& after)
 
 int connect_offsets(const context& in, const connector_arguments& told, const connector_offset_change& change) {
   const std::string& name = told.names.front();
-  const std::string path = "/connectors/" + data::percent_encode(name);
+  const std::string path = "/connectors/" + values::percent_encode(name);
   std::optional<sink_positions> before;
   if (!change.file.empty() || !change.sink_offsets.empty()) {
     if (const auto old = ask_worker(in, told, "GET", path + "/offsets?target=true")) before = read_sink_positions(*old);

@@ -12,11 +12,11 @@
 #include "admin/cli/io/io_progress.hpp"
 #include "admin/cli/services/console_login.hpp"
 #include "admin/cli/text/timestamps.hpp"
+#include "admin/console/service.hpp"
+#include "admin/operations/hosts.hpp"
 #include "core/config/property_parser.hpp"
 #include "core/config/users_file.hpp"
-#include "admin/console/service.hpp"
 #include "core/http/client.hpp"
-#include "admin/operations/hosts.hpp"
 
 namespace moldau::cli {
 namespace {

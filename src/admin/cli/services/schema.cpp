@@ -9,8 +9,8 @@
 #include "admin/cli/io/io.hpp"
 #include "admin/cli/text/json_text.hpp"
 #include "admin/cli/text/table.hpp"
-#include "moldau/connect/config.hpp"
 #include "core/schema/definitions.hpp"
+#include "moldau/connect/config.hpp"
 
 namespace moldau::cli {
 namespace {

@@ -15,12 +15,12 @@ namespace {
 constexpr std::size_t live_rows_max = 500;
 
 std::vector<std::string> live_cells(std::string_view row) {
-  const connect::value parsed = data::parse_record_json(row).value_or(connect::value());
+  const connect::value parsed = values::parse_record_json(row).value_or(connect::value());
   std::vector<std::string> cells;
   for (std::size_t i = 0; i < parsed.map_size(); ++i) {
     const connect::value& cell = parsed.map_value(i);
     const bool is_text = cell.kind() == connect::value_kind::string;
-    cells.push_back(cell.is_null() ? "NULL" : is_text ? std::string(cell.text()) : data::to_json(cell));
+    cells.push_back(cell.is_null() ? "NULL" : is_text ? std::string(cell.text()) : values::to_json(cell));
   }
   return cells;
 }

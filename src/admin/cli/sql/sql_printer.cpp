@@ -85,8 +85,8 @@ result<void> sql_printer::write(std::span<const connect::value> row) {
     append_csv_row(lines_, row);
   } else if (format_ == "json") {
     for (std::size_t i = 0; i < row.size(); ++i) {
-      data::append_json_string(lines_ += i == 0 ? '{' : ',', names_[i]);
-      MOLDAU_TRY(data::append_json(lines_ += ':', row[i]));
+      values::append_json_string(lines_ += i == 0 ? '{' : ',', names_[i]);
+      MOLDAU_TRY(values::append_json(lines_ += ':', row[i]));
     }
     lines_ += "}\n";
   } else if (names_.back() == "explain_value") {

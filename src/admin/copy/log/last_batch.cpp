@@ -1,7 +1,7 @@
 #include "admin/copy/log/last_batch.hpp"
 
-#include "core/bytes/crc32c.hpp"
 #include "admin/copy/log/batches.hpp"
+#include "core/bytes/crc32c.hpp"
 #include "core/wire/record_reader.hpp"
 
 namespace moldau::copy {

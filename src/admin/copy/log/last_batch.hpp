@@ -4,9 +4,9 @@
 #include <optional>
 
 #include "admin/copy/log/batches.hpp"
+#include "core/wire/record_batch.hpp"
 #include "moldau/core/bytes.hpp"
 #include "moldau/core/ids.hpp"
-#include "core/wire/record_batch.hpp"
 
 /// The quick stage of the check of a log's history. It compares the end of a copy with the source, without I/O. Each
 /// kind of copy has its own stored form of that end. history.hpp has the stage that reads the records.

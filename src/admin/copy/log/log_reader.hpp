@@ -6,8 +6,8 @@
 #include <vector>
 
 #include "admin/copy/log/batches.hpp"
-#include "moldau/core/topic_partition.hpp"
 #include "core/rt/task.hpp"
+#include "moldau/core/topic_partition.hpp"
 
 namespace moldau::copy {
 

@@ -5,8 +5,8 @@
 #include <memory>
 #include <vector>
 
-#include "client/cluster/leader_calls.hpp"
 #include "admin/copy/log/batches.hpp"
+#include "client/cluster/leader_calls.hpp"
 #include "core/wire/protocol/fetch_response.hpp"
 
 /// Fetches and appends of whole batches, unchanged.

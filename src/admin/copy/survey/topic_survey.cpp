@@ -7,9 +7,9 @@
 #include <string_view>
 #include <utility>
 
+#include "admin/copy/messages.hpp"
 #include "client/cluster/cluster.hpp"
 #include "client/concurrently.hpp"
-#include "admin/copy/messages.hpp"
 #include "core/wire/protocol/metadata_request.hpp"
 #include "core/wire/protocol/metadata_response.hpp"
 

@@ -6,9 +6,9 @@
 #include <string>
 #include <vector>
 
-#include "moldau/client/admin.hpp"
 #include "core/rt/task.hpp"
 #include "core/rt/transport.hpp"
+#include "moldau/client/admin.hpp"
 
 namespace moldau::client {
 class cluster;

@@ -7,7 +7,6 @@
 #include <set>
 #include <utility>
 
-#include "client/concurrently.hpp"
 #include "admin/copy/acl_matching.hpp"
 #include "admin/copy/acl_scope.hpp"
 #include "admin/copy/applier.hpp"
@@ -19,6 +18,7 @@
 #include "admin/mirror/lost_state.hpp"
 #include "admin/mirror/schemas.hpp"
 #include "admin/mirror/state_log.hpp"
+#include "client/concurrently.hpp"
 
 namespace moldau::mirror {
 namespace {

@@ -6,9 +6,9 @@
 #include <cstdlib>
 #include <utility>
 
-#include "client/concurrently.hpp"
 #include "admin/copy/messages.hpp"
 #include "admin/copy/reader.hpp"
+#include "client/concurrently.hpp"
 
 namespace moldau::mirror {
 namespace {

@@ -5,9 +5,9 @@
 #include <algorithm>
 #include <utility>
 
-#include "core/base/nearest.hpp"
 #include "admin/copy/applier.hpp"
 #include "admin/copy/reader.hpp"
+#include "core/base/nearest.hpp"
 
 namespace moldau::mirror {
 

@@ -6,8 +6,8 @@
 #include <chrono>
 #include <utility>
 
-#include "core/base/assert.hpp"
 #include "admin/copy/messages.hpp"
+#include "core/base/assert.hpp"
 
 namespace moldau::mirror {
 namespace {

@@ -7,8 +7,8 @@
 
 #include "admin/copy/log/last_batch.hpp"
 #include "admin/mirror/state.hpp"
-#include "moldau/core/topic_partition.hpp"
 #include "core/peer/connection.hpp"
+#include "moldau/core/topic_partition.hpp"
 
 namespace moldau::mirror {
 

@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
-#include "core/bytes/endian.hpp"
 #include "client/group/group_protocol.hpp"
+#include "core/bytes/endian.hpp"
 #include "core/wire/reader.hpp"
 #include "core/wire/writer.hpp"
 

@@ -1,8 +1,8 @@
 #include <algorithm>
 #include <list>
 
-#include "core/base/assert.hpp"
 #include "client/group/assignors/sticky.hpp"
+#include "core/base/assert.hpp"
 
 namespace moldau::client::assignors {
 namespace {

@@ -57,7 +57,8 @@ TEST(ServerProperties, OfKafkaStartWithoutAWarning) {
 
 TEST(ServerProperties, OfTheDebianPackageLetOneNodeCreateItsInternalTopics) {
   std::ostringstream text;
-  text << std::ifstream(std::filesystem::path(__FILE__).parent_path() / "../../../../packaging/debian/server.properties")
+  text << std::ifstream(std::filesystem::path(__FILE__).parent_path() /
+                        "../../../../packaging/debian/server.properties")
               .rdbuf();
   const auto loaded = broker_config::load(text.str());
   ASSERT_TRUE(loaded.config);

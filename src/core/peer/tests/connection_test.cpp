@@ -3,12 +3,12 @@
 #include <gtest/gtest.h>
 
 #include "core/bytes/endian.hpp"
-#include "testing/sim/simulator.hpp"
 #include "core/wire/protocol/api_versions_request.hpp"
 #include "core/wire/protocol/heartbeat_request.hpp"
 #include "core/wire/protocol/heartbeat_response.hpp"
 #include "core/wire/protocol/request_header.hpp"
 #include "core/wire/protocol/sasl_authenticate_request.hpp"
+#include "testing/sim/simulator.hpp"
 
 namespace moldau::peer {
 namespace {

@@ -6,14 +6,14 @@
 #include "core/security/sasl/client.hpp"
 #include "core/security/sasl/server.hpp"
 #include "core/security/tls/connection.hpp"
-#include "testing/certificates/certificates.hpp"
-#include "testing/sim/simulator.hpp"
 #include "core/wire/protocol/heartbeat_request.hpp"
 #include "core/wire/protocol/heartbeat_response.hpp"
 #include "core/wire/protocol/request_header.hpp"
 #include "core/wire/protocol/sasl_authenticate_request.hpp"
 #include "core/wire/protocol/sasl_authenticate_response.hpp"
 #include "core/wire/protocol/sasl_handshake_response.hpp"
+#include "testing/certificates/certificates.hpp"
+#include "testing/sim/simulator.hpp"
 
 namespace moldau::peer {
 namespace {

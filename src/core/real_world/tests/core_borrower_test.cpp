@@ -10,12 +10,12 @@
 #include <vector>
 
 #include "core/bytes/block_pool.hpp"
-#include "core/rt/owning_core.hpp"
 #include "core/real_world/core.hpp"
 #include "core/real_world/tests/support.hpp"
 #include "core/real_world/worker_pool.hpp"
+#include "core/rt/owning_core.hpp"
 
-namespace moldau::rt_asio {
+namespace moldau::real_world {
 namespace {
 
 using namespace std::chrono_literals;
@@ -178,4 +178,4 @@ TEST(LoadMeter, IsLightWhileItsThreadSleepsForAThirdOfTheTime) {
 }
 
 }  // namespace
-}  // namespace moldau::rt_asio
+}  // namespace moldau::real_world

@@ -13,15 +13,15 @@
 #include <thread>
 
 #include "core/base/metrics.hpp"
-#include "core/rt/owning_core.hpp"
-#include "core/rt/reserved_world.hpp"
 #include "core/real_world/poller.hpp"
 #include "core/real_world/signal_safe_post.hpp"
 #include "core/real_world/tests/support.hpp"
 #include "core/real_world/timer_queue.hpp"
 #include "core/real_world/worker_pool.hpp"
+#include "core/rt/owning_core.hpp"
+#include "core/rt/reserved_world.hpp"
 
-namespace moldau::rt_asio {
+namespace moldau::real_world {
 namespace {
 
 using namespace std::chrono_literals;
@@ -453,4 +453,4 @@ TEST(Host, SignalsArriveOnCoreZeroEachTime) {
 }
 
 }  // namespace
-}  // namespace moldau::rt_asio
+}  // namespace moldau::real_world

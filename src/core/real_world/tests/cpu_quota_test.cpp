@@ -8,7 +8,7 @@
 #include "core/real_world/cgroup.hpp"
 #include "core/real_world/tests/support.hpp"
 
-namespace moldau::rt_asio {
+namespace moldau::real_world {
 namespace {
 
 /// A machine's /proc and /sys as far as they tell of control groups.
@@ -82,4 +82,4 @@ TEST_F(MemoryLimit, IsFoundInTheFirstVersionOfControlGroups) {
 }
 
 }  // namespace
-}  // namespace moldau::rt_asio
+}  // namespace moldau::real_world

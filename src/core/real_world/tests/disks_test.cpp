@@ -7,14 +7,14 @@
 #include <string>
 #include <vector>
 
-#include "core/rt/host_disks.hpp"
 #include "core/real_world/host.hpp"
 #include "core/real_world/mounts.hpp"
 #include "core/real_world/posix_file_system.hpp"
 #include "core/real_world/quotas.hpp"
 #include "core/real_world/unique_fd.hpp"
+#include "core/rt/host_disks.hpp"
 
-namespace moldau::rt_asio {
+namespace moldau::real_world {
 namespace {
 
 class HostDisks : public ::testing::Test {
@@ -107,4 +107,4 @@ TEST(Mounts, AreClassifiedByTypeOptionsAndJournal) {
 }
 
 }  // namespace
-}  // namespace moldau::rt_asio
+}  // namespace moldau::real_world

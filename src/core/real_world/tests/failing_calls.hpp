@@ -10,7 +10,7 @@
 #include <array>
 #include <cstddef>
 
-namespace moldau::rt_asio {
+namespace moldau::real_world {
 
 /// Exit status of `body` in a forked child.
 template <typename F>
@@ -31,4 +31,4 @@ inline bool fail_system_call(unsigned call, unsigned error_number) {
   return ::prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) == 0 && ::prctl(PR_SET_SECCOMP, SECCOMP_MODE_FILTER, &program) == 0;
 }
 
-}  // namespace moldau::rt_asio
+}  // namespace moldau::real_world

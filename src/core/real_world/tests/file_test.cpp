@@ -15,7 +15,7 @@
 #include "core/real_world/tests/failing_calls.hpp"
 #include "core/real_world/tests/support.hpp"
 
-namespace moldau::rt_asio {
+namespace moldau::real_world {
 namespace {
 
 struct Files : testing::Test {
@@ -327,4 +327,4 @@ TEST_F(Files, ReadFileRefusesOneThatIsLargerThanAllowed) {
 }
 
 }  // namespace
-}  // namespace moldau::rt_asio
+}  // namespace moldau::real_world

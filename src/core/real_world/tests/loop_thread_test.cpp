@@ -9,7 +9,7 @@
 
 #include "core/rt/spawn.hpp"
 
-namespace moldau::rt_asio {
+namespace moldau::real_world {
 namespace {
 
 TEST(LoopThread, RunsItsWorldOnAThreadOfItsOwn) {
@@ -69,4 +69,4 @@ TEST(LoopThread, LogsWhereItIsTold) {
 }
 
 }  // namespace
-}  // namespace moldau::rt_asio
+}  // namespace moldau::real_world

@@ -11,7 +11,7 @@
 
 #include "core/real_world/tests/support.hpp"
 
-namespace moldau::rt_asio {
+namespace moldau::real_world {
 namespace {
 
 TEST(Resolver, AHangingNameDelaysNeitherOtherNamesNorTheExit) {
@@ -40,4 +40,4 @@ TEST(Resolver, AHangingNameDelaysNeitherOtherNamesNorTheExit) {
 }
 
 }  // namespace
-}  // namespace moldau::rt_asio
+}  // namespace moldau::real_world

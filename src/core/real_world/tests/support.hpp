@@ -9,7 +9,7 @@
 
 #include "core/real_world/host.hpp"
 
-namespace moldau::rt_asio {
+namespace moldau::real_world {
 
 /// Runs the task on core 0 of a host of its own and returns when it has ended.
 inline void run_on_host(unsigned cores, const std::function<rt::task<void>(host&)>& body) {
@@ -61,4 +61,4 @@ inline std::vector<rt::chunk> one(std::string_view what) {
   return out;
 }
 
-}  // namespace moldau::rt_asio
+}  // namespace moldau::real_world

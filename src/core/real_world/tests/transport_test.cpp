@@ -5,12 +5,12 @@
 
 #include <algorithm>
 
-#include "core/rt/cache_hints.hpp"
 #include "core/real_world/socket.hpp"
 #include "core/real_world/tests/failing_calls.hpp"
 #include "core/real_world/tests/support.hpp"
+#include "core/rt/cache_hints.hpp"
 
-namespace moldau::rt_asio {
+namespace moldau::real_world {
 namespace {
 
 using namespace std::chrono_literals;
@@ -542,4 +542,4 @@ TEST(TransportDeathTest, RunningOutOfDescriptorsRefusesThePendingClientAndGoesOn
 }
 
 }  // namespace
-}  // namespace moldau::rt_asio
+}  // namespace moldau::real_world

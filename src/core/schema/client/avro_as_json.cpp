@@ -9,14 +9,14 @@
 #include <string>
 #include <utility>
 
-#include "core/values/json.hpp"
-#include "core/values/logical_types.hpp"
-#include "moldau/schema/framing.hpp"
-#include "moldau/schema/serde_registry.hpp"
 #include "core/schema/client/json_logical_types.hpp"
 #include "core/schema/definitions.hpp"
 #include "core/schema/formats/exact_values.hpp"
 #include "core/schema/formats/id_headers.hpp"
+#include "core/values/json.hpp"
+#include "core/values/logical_types.hpp"
+#include "moldau/schema/framing.hpp"
+#include "moldau/schema/serde_registry.hpp"
 
 namespace moldau::schema {
 namespace {
@@ -36,7 +36,7 @@ class avro_json_reader {
     MOLDAU_TRY_ASSIGN(const auto found, find_writer(record.schema_id));
     MOLDAU_TRY_ASSIGN(const connect::value content, found->read(record.payload));
     std::string out;
-    MOLDAU_TRY(data::append_json(out, content));
+    MOLDAU_TRY(values::append_json(out, content));
     return out;
   }
 
@@ -52,12 +52,12 @@ class avro_json_reader {
 
     [[nodiscard]] result<connect::value> read(bytes_view payload) const {
       if (!types) {
-        const auto json = data::parse_json(as_text(payload), data::json_fractions::decimal);
+        const auto json = values::parse_json(as_text(payload), values::json_fractions::decimal);
         if (!json) return fail(errc::malformed, json.error().message);
         return to_readable_json(json_schema, *json);
       }
       MOLDAU_TRY_ASSIGN(const connect::value content, avro::decode_for_connect(plan, payload, {}));
-      return data::to_readable(plan.shape, content);
+      return values::to_readable(plan.shape, content);
     }
   };
 
@@ -75,7 +75,7 @@ class avro_json_reader {
     }
     const auto made = std::make_shared<writer>();
     if (written.type == format::json) {
-      MOLDAU_TRY_ASSIGN(made->json_schema, data::parse_json(written.text));
+      MOLDAU_TRY_ASSIGN(made->json_schema, values::parse_json(written.text));
     } else {
       MOLDAU_TRY_ASSIGN(const auto dependencies, registry_.dependencies_of(written));
       MOLDAU_TRY_ASSIGN(made->types, avro::type_tree::parse(written.text, dependencies));

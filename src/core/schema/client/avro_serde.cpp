@@ -6,11 +6,11 @@
 #include <map>
 #include <mutex>
 
-#include "moldau/schema/framing.hpp"
-#include "moldau/schema/serde_registry.hpp"
 #include "core/schema/avro_codec.hpp"
 #include "core/schema/client/time_units.hpp"
 #include "core/schema/definitions.hpp"
+#include "moldau/schema/framing.hpp"
+#include "moldau/schema/serde_registry.hpp"
 
 namespace moldau::schema {
 namespace {

@@ -22,10 +22,10 @@ const connect::value& without_null_branch(const connect::value& described) {
 }
 
 connect::value read_base64_decimal(const connect::value& digits, std::int64_t scale, const connect::value& otherwise) {
-  const auto bytes = data::from_base64(digits.text());
+  const auto bytes = values::from_base64(digits.text());
   if (!bytes || bytes->empty() || !std::in_range<std::int16_t>(scale)) return otherwise;
   const auto own_scale = static_cast<std::int32_t>(scale);
-  return data::to_readable(connect::schema::decimal(own_scale), connect::value::decimal(as_bytes(*bytes), own_scale));
+  return values::to_readable(connect::schema::decimal(own_scale), connect::value::decimal(as_bytes(*bytes), own_scale));
 }
 
 }  // namespace
@@ -59,7 +59,7 @@ connect::value to_readable_json(const connect::value& described, const connect::
   const connect::schema number =
       own["connect.type"].text() == "int32" ? connect::schema::int32() : connect::schema::int64();
   const bool is_text = json.kind() == connect::value_kind::string;
-  return data::to_readable((is_text ? connect::schema::string() : number).named(title), json);
+  return values::to_readable((is_text ? connect::schema::string() : number).named(title), json);
 }
 
 }  // namespace moldau::schema

@@ -8,10 +8,10 @@
 #include <mutex>
 #include <vector>
 
-#include "core/values/json.hpp"
 #include "core/http/target.hpp"
-#include "moldau/connect/config.hpp"
 #include "core/schema/definitions.hpp"
+#include "core/values/json.hpp"
+#include "moldau/connect/config.hpp"
 
 namespace moldau::schema {
 namespace {
@@ -55,9 +55,9 @@ class mock_registry {
   }
 
   result<std::string> post(const std::string& subject, const std::string& body, bool registers) {
-    MOLDAU_TRY_ASSIGN(definition schema, read_definition(data::parse_json(body).value_or(connect::value())));
+    MOLDAU_TRY_ASSIGN(definition schema, read_definition(values::parse_json(body).value_or(connect::value())));
     // White space makes no other schema.
-    if (const auto json = data::parse_json(schema.text)) schema.text = data::to_json(*json);
+    if (const auto json = values::parse_json(schema.text)) schema.text = values::to_json(*json);
     return describe(subject, find_or_add(subjects_[subject], find_or_add(schemas_, schema, registers), registers));
   }
 
@@ -69,7 +69,7 @@ class mock_registry {
     json_members out{{"version", static_cast<std::int32_t>(version)},
                      {"id", static_cast<std::int32_t>(ids[version - 1])}};
     add_definition(out, schemas_[ids[version - 1] - 1]);
-    return data::to_json(connect::value::map(out));
+    return values::to_json(connect::value::map(out));
   }
 
   [[nodiscard]] std::string list_subjects() const {
@@ -77,7 +77,7 @@ class mock_registry {
     for (const auto& [subject, ids] : subjects_) {
       if (!ids.empty()) names.emplace_back(subject);
     }
-    return data::to_json(connect::value::array(names));
+    return values::to_json(connect::value::array(names));
   }
 
   std::vector<definition> schemas_;

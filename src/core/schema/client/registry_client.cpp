@@ -8,18 +8,18 @@
 #include <future>
 #include <utility>
 
-#include "core/values/base64.hpp"
-#include "core/values/json.hpp"
 #include "core/http/client.hpp"
 #include "core/http/target.hpp"
-#include "moldau/client/io_thread.hpp"
-#include "moldau/connect/config.hpp"
 #include "core/rt/loop_thread.hpp"
 #include "core/rt/spawn.hpp"
 #include "core/schema/client/mock_registry.hpp"
 #include "core/schema/definitions.hpp"
 #include "core/security/basic_auth.hpp"
 #include "core/security/tls/https.hpp"
+#include "core/values/base64.hpp"
+#include "core/values/json.hpp"
+#include "moldau/client/io_thread.hpp"
+#include "moldau/connect/config.hpp"
 
 namespace moldau::schema {
 
@@ -167,7 +167,7 @@ result<std::string> interpret_response(const registry_address& from, result<http
     return registry_unavailable(from, why);
   }
   const int status = response->status;
-  const value json = data::parse_json(response->body).value_or(value());
+  const value json = values::parse_json(response->body).value_or(value());
   if (status / 100 == 2) {
     if (json.is_null() && status != 204) return registry_unavailable(from, "its response isn't JSON");
     return std::move(response->body);
@@ -201,7 +201,7 @@ result<definition> response_definition(const value& json) {
 }
 
 result<subject_version> response_version(std::string_view subject, const std::string& body) {
-  const value json = data::parse_json(body).value_or(value());
+  const value json = values::parse_json(body).value_or(value());
   const auto version = read_count(json["version"]);
   const auto id = read_count(json["id"]);
   if (!version || !id) return unexpected_response("a version or an id");
@@ -252,7 +252,7 @@ struct registry_client::impl {
 };
 
 definition protobuf_definition(std::string_view file_descriptor) {
-  return {.type = format::protobuf, .text = data::to_base64(as_bytes(file_descriptor))};
+  return {.type = format::protobuf, .text = values::to_base64(as_bytes(file_descriptor))};
 }
 
 result<registry_client> registry_client::make(const properties& given) {
@@ -287,7 +287,7 @@ result<std::int32_t> registry_client::register_schema(std::string_view subject, 
                                                       bool normalize) const {
   const auto target = fmt::format("/subjects/{}/versions?normalize={}", percent_encoded(subject), normalize);
   MOLDAU_TRY_ASSIGN(const std::string body, request("POST", target, definition_json(schema)));
-  const value json = data::parse_json(body).value_or(value());
+  const value json = values::parse_json(body).value_or(value());
   const auto id = read_count(json["id"]);
   if (!id) return unexpected_response("an id");
   // The version may have inherited rules.
@@ -305,7 +305,7 @@ result<subject_version> registry_client::lookup(std::string_view subject, const 
 result<definition> registry_client::schema_by_id(std::int32_t id) const {
   if (id < 0) return fail(errc::not_found, fmt::format("Schema {} not found", id));
   MOLDAU_TRY_ASSIGN(const std::string body, request("GET", fmt::format("/schemas/ids/{}", id)));
-  return response_definition(data::parse_json(body).value_or(value()));
+  return response_definition(values::parse_json(body).value_or(value()));
 }
 
 result<subject_version> registry_client::version_of(std::string_view subject, std::int32_t version) const {

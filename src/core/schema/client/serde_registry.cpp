@@ -10,10 +10,10 @@
 #include <tuple>
 #include <utility>
 
+#include "core/schema/definitions.hpp"
 #include "core/values/base64.hpp"
 #include "core/values/json.hpp"
 #include "moldau/schema/framing.hpp"
-#include "core/schema/definitions.hpp"
 
 namespace moldau::schema::detail {
 namespace {
@@ -60,7 +60,7 @@ result<std::int32_t> fetch_id_of_guid(const registry_client& registry, bytes_vie
   }
   const auto body = registry.request("GET", fmt::format("/schemas/guids/{}/ids", text));
   if (!body) return fail(body.error().code, fmt::format("schema GUID {}: {}", text, body.error().message));
-  const connect::value ids = data::parse_json(*body).value_or(connect::value());
+  const connect::value ids = values::parse_json(*body).value_or(connect::value());
   for (const connect::value& each : ids.items()) {
     if (const auto id = read_count(each["id"]); id && each["context"].text() == ".") return *id;
   }
@@ -135,11 +135,11 @@ result<bytes_view> serde_registry::with_id_prefix(bytes_view data, const serde_c
 result<std::string> serde_registry::protobuf_file(std::int32_t id) const {
   MOLDAU_TRY_ASSIGN(const std::string body,
                     client().request("GET", fmt::format("/schemas/ids/{}?format=serialized", id)));
-  MOLDAU_TRY_ASSIGN(const definition schema, read_definition(data::parse_json(body).value_or(connect::value())));
+  MOLDAU_TRY_ASSIGN(const definition schema, read_definition(values::parse_json(body).value_or(connect::value())));
   if (schema.type != format::protobuf) {
     return fail(errc::malformed, fmt::format("schema {} is {}, not PROTOBUF", id, name(schema.type)));
   }
-  std::optional<std::string> file = data::from_base64(schema.text);
+  std::optional<std::string> file = values::from_base64(schema.text);
   if (!file) return fail(errc::invalid_argument, "the schema registry doesn't support format=serialized");
   return *std::move(file);
 }

@@ -1,7 +1,7 @@
 #pragma once
 
-#include "moldau/core/result.hpp"
 #include "core/schema/avro_types.hpp"
+#include "moldau/core/result.hpp"
 
 namespace moldau::schema {
 

@@ -1,12 +1,12 @@
 #include <optional>
 #include <utility>
 
-#include "core/values/json.hpp"
 #include "core/schema/formats/avro_connect.hpp"
 #include "core/schema/formats/exact_values.hpp"
 #include "core/schema/formats/examples.hpp"
 #include "core/schema/formats/formats.hpp"
 #include "core/schema/formats/variants.hpp"
+#include "core/values/json.hpp"
 
 namespace moldau::schema {
 
@@ -38,10 +38,10 @@ class avro_schema final : public parsed_schema {
 
   result<std::string> to_json(bytes_view payload) override {
     MOLDAU_TRY_ASSIGN(const value decoded, avro::decode(root_, root_, payload, avro::notation::json));
-    return data::to_json(is_anything() ? avro::from_anything(decoded) : decoded);
+    return values::to_json(is_anything() ? avro::from_anything(decoded) : decoded);
   }
   result<void> from_json(std::string_view json, std::string_view, std::string& to) override {
-    MOLDAU_TRY_ASSIGN(const value parsed, data::parse_json(json));
+    MOLDAU_TRY_ASSIGN(const value parsed, values::parse_json(json));
     return encode(parsed, {.from = avro::notation::json}, to);
   }
 
@@ -86,7 +86,7 @@ result<std::string> resolved_avro_text(const parsed_schema& avro, bool normalize
 }
 
 result<void> from_avro_json(const parsed_schema& avro, std::string_view json, std::string& to) {
-  MOLDAU_TRY_ASSIGN(const value parsed, data::parse_json(json));
+  MOLDAU_TRY_ASSIGN(const value parsed, values::parse_json(json));
   return avro::encode(avro_root_of(avro), parsed, {.from = avro::notation::avro_json}, to);
 }
 

@@ -3,11 +3,11 @@
 #include <algorithm>
 #include <vector>
 
-#include "core/values/base64.hpp"
-#include "core/values/json.hpp"
 #include "core/schema/avro_types.hpp"
 #include "core/schema/formats/json_document.hpp"
 #include "core/schema/formats/protobuf_file.hpp"
+#include "core/values/base64.hpp"
+#include "core/values/json.hpp"
 
 namespace moldau::schema {
 namespace {
@@ -63,7 +63,7 @@ value avro_example(const avro::type& of, example_walk& walk) {
       case avro::kind::string:
         return "";
       case avro::kind::fixed:
-        return data::to_base64(as_bytes(std::string(std::min(of.size_bytes, fixed_bytes_max), '\0')));
+        return values::to_base64(as_bytes(std::string(std::min(of.size_bytes, fixed_bytes_max), '\0')));
       case avro::kind::enumeration:
         return of.symbols.empty() ? value() : value(of.symbols.front());
       case avro::kind::array:
@@ -146,17 +146,17 @@ value protobuf_example(const google::protobuf::Descriptor& of, example_walk& wal
 
 std::string avro::example_json(const type& of) {
   example_walk walk;
-  return data::to_json(avro_example(of, walk));
+  return values::to_json(avro_example(of, walk));
 }
 
 std::string json::example_json(const document& of) {
   example_walk walk;
-  return data::to_json(json_schema_example(of, of.root(), walk));
+  return values::to_json(json_schema_example(of, of.root(), walk));
 }
 
 std::string protobuf::example_json(const google::protobuf::Descriptor& of) {
   example_walk walk;
-  return data::to_json(protobuf_example(of, walk));
+  return values::to_json(protobuf_example(of, walk));
 }
 
 }  // namespace moldau::schema

@@ -9,11 +9,11 @@
 #include <ranges>
 #include <utility>
 
+#include "core/schema/definitions.hpp"
+#include "core/schema/limits.hpp"
 #include "core/values/java_text.hpp"
 #include "core/values/json.hpp"
 #include "moldau/connect/decimal.hpp"
-#include "core/schema/definitions.hpp"
-#include "core/schema/limits.hpp"
 
 namespace moldau::schema::json {
 
@@ -85,7 +85,7 @@ std::optional<long double> number_of(const value& json) {
   if (json.kind() == value_kind::int64) return static_cast<long double>(json.integer());
   if (json.kind() == value_kind::float64) return json.number();
   if (json.kind() != value_kind::decimal) return std::nullopt;
-  return connect::detail::parse<double>(data::java_decimal(json)).value_or(0);
+  return connect::detail::parse<double>(values::java_decimal(json)).value_or(0);
 }
 
 type_set type_of(const value& json) {
@@ -113,7 +113,7 @@ type_set allowed_types(const node& schema) {
 }
 
 std::string comparable_text(const value& json) {
-  return data::to_json(with_sorted_members(with_whole_numbers(json)));
+  return values::to_json(with_sorted_members(with_whole_numbers(json)));
 }
 
 bool is_multiple(const value& number, const value& factor) {
@@ -244,7 +244,7 @@ result<void> document::check(const node& schema) const {
   MOLDAU_TRY(expect(object_type, {"properties", "patternProperties", "definitions", "$defs"}));
   for (const value& each : one_or_many(schema["type"])) {
     if (type_named(each.text()) == 0)
-      return invalid_schema(fmt::format("{:.200} isn't a type of JSON", data::to_json(each)));
+      return invalid_schema(fmt::format("{:.200} isn't a type of JSON", values::to_json(each)));
   }
   if (schema.has("$ref")) MOLDAU_TRY(resolve(schema));
   for (const std::string_view keyword : {"items", "prefixItems", "additionalItems", "contains", "additionalProperties",

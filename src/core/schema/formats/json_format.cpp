@@ -1,13 +1,13 @@
 #include <optional>
 #include <utility>
 
-#include "core/values/json.hpp"
 #include "core/schema/definitions.hpp"
 #include "core/schema/formats/exact_values.hpp"
 #include "core/schema/formats/examples.hpp"
 #include "core/schema/formats/formats.hpp"
 #include "core/schema/formats/json_document.hpp"
 #include "core/schema/limits.hpp"
+#include "core/values/json.hpp"
 
 namespace moldau::schema {
 
@@ -22,7 +22,7 @@ class json_schema final : public parsed_schema {
   format type() const override { return format::json; }
   std::string text(bool normalize) const override {
     const value& root = *document_->root().json;
-    return data::to_json(normalize ? with_sorted_members(root) : root);
+    return values::to_json(normalize ? with_sorted_members(root) : root);
   }
   std::string record_name() const override { return std::string(document_->root()["title"].text()); }
   result<void> check_new() const override { return document_->check(); }
@@ -33,13 +33,13 @@ class json_schema final : public parsed_schema {
   std::string example_json() const override { return json::example_json(*document_); }
 
   result<std::string> to_json(bytes_view payload) override {
-    MOLDAU_TRY_ASSIGN(const value parsed, data::parse_json(as_text(payload)));
-    return data::to_json(parsed);
+    MOLDAU_TRY_ASSIGN(const value parsed, values::parse_json(as_text(payload)));
+    return values::to_json(parsed);
   }
   result<void> from_json(std::string_view text, std::string_view, std::string& to) override {
-    MOLDAU_TRY_ASSIGN(const value parsed, data::parse_json(text));
+    MOLDAU_TRY_ASSIGN(const value parsed, values::parse_json(text));
     MOLDAU_TRY(json::validate(*document_, parsed));
-    return data::append_json(to, parsed);
+    return values::append_json(to, parsed);
   }
 
   result<connect::typed_value> to_connect(bytes_view payload, const connect_options& options) override {
@@ -47,7 +47,7 @@ class json_schema final : public parsed_schema {
   }
   result<connect::typed_value> to_value(bytes_view payload, const connect_options& options, bool* has_undeclared) {
     if (!plan()) return std::unexpected(plan().error());
-    MOLDAU_TRY_ASSIGN(const value parsed, data::parse_json(as_text(payload)));
+    MOLDAU_TRY_ASSIGN(const value parsed, values::parse_json(as_text(payload)));
     if (options.validates_json) MOLDAU_TRY(json::validate(*document_, parsed));
     MOLDAU_TRY_ASSIGN(value converted,
                       json::to_connect(*document_, *plan(), parsed, as_text(payload), options, has_undeclared));
@@ -59,7 +59,7 @@ class json_schema final : public parsed_schema {
     MOLDAU_TRY_ASSIGN(const bool has_union, json::from_connect(shape, from, options, to));
     if (!options.validates_json && !has_union) return {};
     const std::string_view text = std::string_view(to).substr(start);
-    MOLDAU_TRY_ASSIGN(const value written, data::parse_json(text));
+    MOLDAU_TRY_ASSIGN(const value written, values::parse_json(text));
     if (options.validates_json) MOLDAU_TRY(json::validate(*document_, written));
     if (!has_union || !plan()) return {};
     // JSON doesn't name a union's branch, so a reader must be able to tell it from the value.

@@ -1,12 +1,12 @@
 #include <algorithm>
 #include <utility>
 
-#include "core/values/json.hpp"
-#include "moldau/connect/utf8.hpp"
 #include "core/schema/definitions.hpp"
 #include "core/schema/formats/formats.hpp"
 #include "core/schema/formats/json_document.hpp"
 #include "core/schema/limits.hpp"
+#include "core/values/json.hpp"
+#include "moldau/connect/utf8.hpp"
 
 namespace moldau::schema {
 
@@ -113,8 +113,9 @@ class json_schema_writer {
     if (const value instead = shape.default_value().value_or(value()); !instead.is_null()) {
       std::string text;
       MOLDAU_TRY(json::from_connect(shape, instead, options_, text));
-      MOLDAU_TRY_ASSIGN(value written, data::parse_json(text, has_decimals(instead) ? data::json_fractions::decimal
-                                                                                    : data::json_fractions::float64));
+      MOLDAU_TRY_ASSIGN(value written,
+                        values::parse_json(text, has_decimals(instead) ? values::json_fractions::decimal
+                                                                       : values::json_fractions::float64));
       to.emplace_back("default", std::move(written));
     }
     return {};
@@ -134,7 +135,7 @@ class json_text_writer {
   json_text_writer(const connect_options& options, std::string& to) : options_(options), to_(to) {}
 
   result<void> write(const connect::schema& shape, const value& from) {
-    if (!shape) return data::append_json(to_, from);
+    if (!shape) return values::append_json(to_, from);
     if (from.is_null()) return write_null(shape);
     if (from.kind() != kind_of_values(shape)) {
       return invalid_data("the value doesn't have the type that its schema says");
@@ -149,10 +150,10 @@ class json_text_writer {
         return write_map(shape, from);
       case value_kind::decimal: {
         MOLDAU_TRY_ASSIGN(const value exact, rescaled(from, shape.scale()));
-        return data::append_json(to_, options_.has_numeric_decimals ? exact : value::bytes(exact.bytes()));
+        return values::append_json(to_, options_.has_numeric_decimals ? exact : value::bytes(exact.bytes()));
       }
       default:
-        return data::append_json(to_, from);
+        return values::append_json(to_, from);
     }
   }
 
@@ -162,13 +163,13 @@ class json_text_writer {
   result<void> write_null(const connect::schema& shape) {
     const value instead = shape.default_value().value_or(value());
     if (!instead.is_null() && (options_.replaces_null || !shape.is_optional())) return write(shape, instead);
-    return shape.is_optional() ? data::append_json(to_, value()) : invalid_data("it is required, but null");
+    return shape.is_optional() ? values::append_json(to_, value()) : invalid_data("it is required, but null");
   }
 
   /// Printing the parsed text would change 1.50 to 1.5.
   result<void> write_verbatim(std::string_view text) {
     // Inside brackets, so that the parser accepts no byte-order mark and no zero byte.
-    MOLDAU_TRY_ASSIGN(const value parsed, data::parse_json("[" + std::string(text) + "]"));
+    MOLDAU_TRY_ASSIGN(const value parsed, values::parse_json("[" + std::string(text) + "]"));
     if (parsed.items().size() != 1) return invalid_data("the text isn't one JSON value");
     to_ += text;
     return {};
@@ -182,7 +183,7 @@ class json_text_writer {
   result<void> write_union(const connect::schema& shape, const value& from) {
     const auto nulls = static_cast<std::size_t>(std::ranges::count_if(from.items(), &value::is_null));
     if (nulls == from.items().size()) {
-      return shape.is_optional() ? data::append_json(to_, value()) : invalid_data("a required union has no value");
+      return shape.is_optional() ? values::append_json(to_, value()) : invalid_data("a required union has no value");
     }
     if (nulls + 1 < from.items().size()) return invalid_data("a union has more than one value");
     has_union = true;
@@ -194,7 +195,7 @@ class json_text_writer {
     for (std::size_t i = 0; i < from.items().size(); ++i) {
       if (i > 0) to_ += ',';
       if (!connect::is_utf8(from.type().field_name(i))) return invalid_data("a field's name isn't UTF-8");
-      data::append_json_string(to_, from.type().field_name(i));
+      values::append_json_string(to_, from.type().field_name(i));
       to_ += ':';
       MOLDAU_TRY(write_field(from, i));
     }
@@ -244,7 +245,7 @@ bool have_same_branches(const connect::schema& a, const connect::schema& b) {
 result<std::string> json_schema_text_for(const connect::schema& shape, const connect_options& options) {
   if (!shape) return "{}";
   MOLDAU_TRY_ASSIGN(const json_members members, json_schema_writer(options).write(shape));
-  return data::to_json(value::map(members));
+  return values::to_json(value::map(members));
 }
 
 result<bool> json::from_connect(const connect::schema& shape, const value& from, const connect_options& options,

@@ -7,12 +7,12 @@
 #include <tuple>
 #include <utility>
 
-#include "core/values/json.hpp"
 #include "core/schema/definitions.hpp"
 #include "core/schema/formats/formats.hpp"
 #include "core/schema/formats/json_document.hpp"
 #include "core/schema/formats/text_budget.hpp"
 #include "core/schema/limits.hpp"
+#include "core/values/json.hpp"
 
 namespace moldau::schema::json {
 
@@ -158,7 +158,7 @@ class json_planner {
   void add_default(const node& schema, connect_plan& to) const {
     const value& json = schema["default"];
     if (json.is_null()) return;
-    const auto instead = to_connect(document_, to, json, data::to_json(json), {});
+    const auto instead = to_connect(document_, to, json, values::to_json(json), {});
     if (instead) to.shape = to.shape.with_default(*instead);
   }
 

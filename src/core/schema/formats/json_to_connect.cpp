@@ -5,15 +5,15 @@
 #include <unordered_map>
 #include <utility>
 
+#include "core/schema/formats/formats.hpp"
+#include "core/schema/formats/json_document.hpp"
+#include "core/schema/formats/text_budget.hpp"
+#include "core/schema/limits.hpp"
 #include "core/values/base64.hpp"
 #include "core/values/java_text.hpp"
 #include "core/values/json.hpp"
 #include "core/values/json_nesting.hpp"
 #include "moldau/connect/decimal.hpp"
-#include "core/schema/formats/formats.hpp"
-#include "core/schema/formats/json_document.hpp"
-#include "core/schema/formats/text_budget.hpp"
-#include "core/schema/limits.hpp"
 
 namespace moldau::schema::json {
 
@@ -30,7 +30,7 @@ std::unexpected<error> wrong_json_type() {
 /// The texts of the values in a valid JSON array or object.
 std::vector<std::string_view> split_values(std::string_view text) {
   std::vector<std::string_view> out;
-  data::json_nesting nesting;
+  values::json_nesting nesting;
   std::size_t start = 0;
   for (std::size_t i = 0; i < text.size(); ++i) {
     const char letter = text[i];
@@ -87,8 +87,8 @@ class json_parts {
 bool is_same_number(const value& json, double nearest) {
   if (json.kind() == value_kind::float64 || json.kind() == value_kind::string) return true;
   if (json.kind() == value_kind::int64 && number_of(json) == static_cast<long double>(nearest)) return true;
-  const auto given = connect::parse_decimal(data::java_text(json));
-  const auto printed = given ? connect::parse_decimal(data::java_double(nearest), given->scale()) : given;
+  const auto given = connect::parse_decimal(values::java_text(json));
+  const auto printed = given ? connect::parse_decimal(values::java_double(nearest), given->scale()) : given;
   return printed && *printed == *given;
 }
 
@@ -166,7 +166,7 @@ class json_value_reader {
     }
     if (plan.shape.type() == schema_type::float64) return value(*number);
     // Rounding to a double first can end at the neighbouring float.
-    const float narrow = connect::detail::parse<float>(data::java_text(json)).value_or(static_cast<float>(*number));
+    const float narrow = connect::detail::parse<float>(values::java_text(json)).value_or(static_cast<float>(*number));
     return std::isinf(narrow) && std::isfinite(*number) ? wrong_json_type() : result<value>(narrow);
   }
 
@@ -174,7 +174,7 @@ class json_value_reader {
     const value& json = *from.json;
     const bool is_decimal = kind_of_values(shape) == value_kind::decimal;
     if (is_decimal && number_of(json)) return connect::parse_decimal(from.text, shape.scale());
-    const auto bytes = json.kind() == value_kind::string ? data::from_base64(json.text()) : std::nullopt;
+    const auto bytes = json.kind() == value_kind::string ? values::from_base64(json.text()) : std::nullopt;
     if (!bytes || (is_decimal && bytes->empty())) return wrong_json_type();
     return is_decimal ? value::decimal(as_bytes(*bytes), shape.scale()) : value::bytes(as_bytes(*bytes));
   }
@@ -289,7 +289,7 @@ class json_value_reader {
       wider.fields.emplace_back(json.map_key(i).text(), connect::schema());
       // Fractions become decimals, as in JSON without a schema.
       MOLDAU_TRY_ASSIGN(fields.emplace_back(),
-                        data::parse_json(data::to_json(json.map_value(i)), data::json_fractions::decimal));
+                        values::parse_json(values::to_json(json.map_value(i)), values::json_fractions::decimal));
     }
     return value::structure(connect::schema(wider), fields);
   }

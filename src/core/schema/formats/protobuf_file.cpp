@@ -17,9 +17,9 @@
 #include <functional>
 #include <utility>
 
-#include "core/values/base64.hpp"
 #include "core/schema/formats/protobuf_limits.hpp"
 #include "core/schema/limits.hpp"
+#include "core/values/base64.hpp"
 
 namespace moldau::schema::protobuf {
 namespace {
@@ -124,7 +124,7 @@ result<pb::FileDescriptorProto> read_proto(std::string_view text, const std::str
                                            protobuf_source* source = nullptr) {
   MOLDAU_TRY(check_schema_size(text));
   pb::FileDescriptorProto out;
-  if (const auto bytes = data::from_base64(text)) {
+  if (const auto bytes = values::from_base64(text)) {
     if (!out.ParseFromString(*bytes) || has_uninterpreted_options(out)) {
       return invalid_schema("the schema is neither .proto text nor a FileDescriptorProto in base64");
     }

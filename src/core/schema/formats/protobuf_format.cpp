@@ -8,9 +8,6 @@
 #include <set>
 #include <utility>
 
-#include "core/values/base64.hpp"
-#include "core/values/json_nesting.hpp"
-#include "moldau/schema/framing.hpp"
 #include "core/schema/formats/exact_values.hpp"
 #include "core/schema/formats/examples.hpp"
 #include "core/schema/formats/formats.hpp"
@@ -18,6 +15,9 @@
 #include "core/schema/formats/protobuf_file.hpp"
 #include "core/schema/formats/protobuf_limits.hpp"
 #include "core/schema/limits.hpp"
+#include "core/values/base64.hpp"
+#include "core/values/json_nesting.hpp"
+#include "moldau/schema/framing.hpp"
 
 namespace moldau::schema {
 namespace {
@@ -31,7 +31,7 @@ constexpr std::string_view position_advice =
 std::string with_negative_zeros(std::string json) {
   if (!json.contains("-0")) return json;
   std::string out;
-  data::json_nesting nesting;
+  values::json_nesting nesting;
   for (const char letter : json) {
     const bool ends_value = nesting.add(letter) && (letter == ',' || letter == ']' || letter == '}');
     if (ends_value && out.ends_with("-0")) out += ".0";
@@ -52,7 +52,7 @@ class protobuf_schema final : public parsed_schema {
   std::string serialized() const override {
     pb::FileDescriptorProto proto = file_->ordered_descriptor();
     for (pb::DescriptorProto& each : *proto.mutable_message_type()) protobuf::remove_aliases(each);
-    return data::to_base64(as_bytes(proto.SerializeAsString()));
+    return values::to_base64(as_bytes(proto.SerializeAsString()));
   }
   std::string record_name() const override {
     return root_.message_type_count() > 0 ? root_.message_type(0)->full_name() : "";

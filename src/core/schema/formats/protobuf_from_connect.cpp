@@ -6,11 +6,11 @@
 #include <set>
 #include <utility>
 
-#include "moldau/connect/utf8.hpp"
 #include "core/schema/definitions.hpp"
 #include "core/schema/formats/formats.hpp"
 #include "core/schema/formats/protobuf_file.hpp"
 #include "core/schema/limits.hpp"
+#include "moldau/connect/utf8.hpp"
 
 namespace moldau::schema::protobuf {
 

@@ -3,8 +3,8 @@
 #include <map>
 #include <utility>
 
-#include "core/values/json.hpp"
 #include "core/schema/formats/protobuf_description.hpp"
+#include "core/values/json.hpp"
 
 namespace moldau::schema::protobuf {
 namespace {
@@ -33,7 +33,7 @@ bool is_standard_struct_file(const pb::FileDescriptor& file) {
 /// A `Value` has only doubles. Each becomes the number that Protobuf's JSON has for it.
 connect::value as_json_number(double number) {
   if (std::abs(number) <= 0x1p53 && number == std::trunc(number)) return static_cast<std::int64_t>(number);
-  return data::parse_json(data::to_json(number), data::json_fractions::decimal).value_or(number);
+  return values::parse_json(values::to_json(number), values::json_fractions::decimal).value_or(number);
 }
 
 connect::value read_json_kind(const pb::Message& from) {

@@ -6,15 +6,15 @@
 #include <set>
 #include <utility>
 
-#include "core/values/json.hpp"
-#include "core/values/logical_types.hpp"
-#include "moldau/connect/decimal.hpp"
-#include "moldau/connect/utf8.hpp"
 #include "core/schema/formats/formats.hpp"
 #include "core/schema/formats/protobuf_description.hpp"
 #include "core/schema/formats/protobuf_file.hpp"
 #include "core/schema/formats/text_budget.hpp"
 #include "core/schema/limits.hpp"
+#include "core/values/json.hpp"
+#include "core/values/logical_types.hpp"
+#include "moldau/connect/decimal.hpp"
+#include "moldau/connect/utf8.hpp"
 
 namespace moldau::schema::protobuf {
 
@@ -281,7 +281,7 @@ class message_reader {
     for (int i = 0; i < access.FieldSize(from, plan.field); ++i) {
       const pb::Message& entry = access.GetRepeatedMessage(from, plan.field, i);
       MOLDAU_TRY_ASSIGN(value key, read_single(plan.children[0], entry, -1));
-      const auto [position, is_new] = positions.try_emplace(data::to_json(key), entries.size());
+      const auto [position, is_new] = positions.try_emplace(values::to_json(key), entries.size());
       if (is_new) entries.emplace_back(std::move(key), value());
       MOLDAU_TRY_ASSIGN(entries[position->second].second, plan.field->is_map()
                                                               ? read_single(plan.children[1], entry, -1)
@@ -363,8 +363,8 @@ class message_reader {
         __builtin_add_overflow(ms, nanos / 1'000'000, &ms)) {
       return invalid_data("a time is out of range");
     }
-    const data::exact_time exact{.seconds = seconds, .nanoseconds = nanos};
-    if (plan.shape.type() == schema_type::string) return value(data::time_text(data::logical_kind::instant, exact));
+    const values::exact_time exact{.seconds = seconds, .nanoseconds = nanos};
+    if (plan.shape.type() == schema_type::string) return value(values::time_text(values::logical_kind::instant, exact));
     if (kind == value_kind::time && plan.shape.type() == schema_type::int64) {
       const auto count = exact.count(9);
       return count ? result<value>(*count) : invalid_data("a time is out of range");

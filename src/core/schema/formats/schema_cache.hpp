@@ -8,13 +8,13 @@
 #include <string>
 #include <utility>
 
+#include "core/schema/definitions.hpp"
+#include "core/schema/formats/id_headers.hpp"
+#include "core/schema/formats/parsed_schema.hpp"
 #include "core/values/json.hpp"
 #include "moldau/schema/framing.hpp"
 #include "moldau/schema/registry_client.hpp"
 #include "moldau/schema/serde_registry.hpp"
-#include "core/schema/definitions.hpp"
-#include "core/schema/formats/id_headers.hpp"
-#include "core/schema/formats/parsed_schema.hpp"
 
 namespace moldau::schema {
 

@@ -2,9 +2,9 @@
 
 #include <cstddef>
 
+#include "core/schema/limits.hpp"
 #include "moldau/connect/value.hpp"
 #include "moldau/core/result.hpp"
-#include "core/schema/limits.hpp"
 
 namespace moldau::schema {
 

@@ -9,10 +9,10 @@
 #include <vector>
 
 #include "core/base/metrics.hpp"
-#include "moldau/core/result.hpp"
 #include "core/rt/task.hpp"
 #include "core/rt/world.hpp"
 #include "core/security/audit/event.hpp"
+#include "moldau/core/result.hpp"
 
 namespace moldau::security::audit {
 

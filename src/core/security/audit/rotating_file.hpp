@@ -4,8 +4,8 @@
 #include <string>
 #include <string_view>
 
-#include "moldau/core/result.hpp"
 #include "core/rt/file.hpp"
+#include "moldau/core/result.hpp"
 
 namespace moldau::security::audit {
 

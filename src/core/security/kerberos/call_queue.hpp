@@ -4,10 +4,10 @@
 #include <memory>
 #include <utility>
 
-#include "moldau/core/result.hpp"
 #include "core/rt/callback_list.hpp"
 #include "core/rt/task.hpp"
 #include "core/rt/world.hpp"
+#include "moldau/core/result.hpp"
 
 namespace moldau::security::kerberos {
 

@@ -5,8 +5,8 @@
 #include <string>
 #include <string_view>
 
-#include "moldau/core/result.hpp"
 #include "core/security/kerberos/settings.hpp"
+#include "moldau/core/result.hpp"
 
 /// MIT's Kerberos library, which is loaded at the first call. It reads files and talks to the KDC by itself, without a
 /// `world`, so calls block unless they say otherwise: run them on a `call_queue`.

@@ -3,8 +3,8 @@
 #include <cstdint>
 #include <string>
 
-#include "moldau/core/result.hpp"
 #include "core/security/sasl/jaas.hpp"
+#include "moldau/core/result.hpp"
 
 namespace moldau::security::kerberos {
 

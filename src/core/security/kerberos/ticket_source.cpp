@@ -6,8 +6,8 @@
 #include <chrono>
 #include <utility>
 
-#include "core/values/backoff.hpp"
 #include "core/rt/spawn.hpp"
+#include "core/values/backoff.hpp"
 
 namespace moldau::security::kerberos {
 namespace {
@@ -128,7 +128,7 @@ rt::task<void> ticket_source::refresh(std::shared_ptr<ticket_source> self) {
                 (self->current_->expires_at_ms - home.wall_ms()) / 1000);
     }
     self->failure_ = fresh.error();
-    self->backoff_ms_ = data::next_backoff_ms(self->backoff_ms_, kdc_backoff_min_ms, kdc_backoff_max_ms);
+    self->backoff_ms_ = values::next_backoff_ms(self->backoff_ms_, kdc_backoff_min_ms, kdc_backoff_max_ms);
   }
   self->next_attempt_ = home.now() + std::chrono::milliseconds(self->backoff_ms_);
   ++self->refreshes_;

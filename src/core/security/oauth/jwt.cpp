@@ -6,9 +6,9 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
-#include "core/values/base64.hpp"
 #include "core/security/oauth/json_fields.hpp"
 #include "core/security/sasl/messages.hpp"
+#include "core/values/base64.hpp"
 
 namespace moldau::security::oauth {
 namespace {
@@ -42,7 +42,7 @@ std::optional<std::string> from_base64url(std::string_view text) {
   std::string standard(text);
   std::ranges::replace(standard, '-', '+');
   std::ranges::replace(standard, '_', '/');
-  return data::from_base64(standard);
+  return values::from_base64(standard);
 }
 
 result<jwt> parse_jwt(std::string_view text) {

@@ -6,8 +6,8 @@
 #include <string_view>
 #include <vector>
 
-#include "moldau/core/result.hpp"
 #include "core/security/oauth/token.hpp"
+#include "moldau/core/result.hpp"
 
 /// Signed JSON Web Tokens (RFC 7519). Errors are `sasl_authentication_failed`, and never quote the token.
 namespace moldau::security::oauth {

@@ -4,8 +4,8 @@
 #include <string_view>
 #include <vector>
 
-#include "moldau/core/result.hpp"
 #include "core/security/oauth/jwt.hpp"
+#include "moldau/core/result.hpp"
 
 namespace moldau::security::oauth {
 

@@ -10,18 +10,18 @@
 #include <string>
 #include <utility>
 
-#include "core/values/base64.hpp"
-#include "core/values/percent_encoding.hpp"
 #include "core/security/oauth/json_fields.hpp"
 #include "core/security/oauth/jwt.hpp"
 #include "core/security/oauth/url.hpp"
 #include "core/security/sasl/messages.hpp"
+#include "core/values/base64.hpp"
+#include "core/values/percent_encoding.hpp"
 
 namespace moldau::security::oauth {
 namespace {
 
 std::string form_encode(std::string_view text) {
-  return data::percent_encode(text, "-._*");
+  return values::percent_encode(text, "-._*");
 }
 
 http::outgoing_request client_credentials_request(const token_settings& settings) {
@@ -29,7 +29,7 @@ http::outgoing_request client_credentials_request(const token_settings& settings
                                ? form_encode(settings.client_id) + ':' + form_encode(settings.client_secret)
                                : settings.client_id + ':' + settings.client_secret;
   return {.verb = http::method::post,
-          .headers = {{"Authorization", "Basic " + data::to_base64(as_bytes(pair))},
+          .headers = {{"Authorization", "Basic " + values::to_base64(as_bytes(pair))},
                       {"Content-Type", "application/x-www-form-urlencoded"}},
           .body = "grant_type=client_credentials" +
                   (settings.scope.empty() ? "" : "&scope=" + form_encode(settings.scope))};

@@ -5,11 +5,11 @@
 #include <optional>
 #include <string_view>
 
-#include "moldau/core/result.hpp"
 #include "core/rt/event.hpp"
 #include "core/rt/task.hpp"
 #include "core/rt/world.hpp"
 #include "core/security/oauth/token.hpp"
+#include "moldau/core/result.hpp"
 
 namespace moldau::security::oauth {
 

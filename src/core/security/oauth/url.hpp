@@ -4,10 +4,10 @@
 #include <string_view>
 
 #include "core/http/client.hpp"
-#include "moldau/core/result.hpp"
 #include "core/rt/task.hpp"
 #include "core/rt/world.hpp"
 #include "core/security/oauth/token.hpp"
+#include "moldau/core/result.hpp"
 
 namespace moldau::security::oauth {
 

@@ -5,13 +5,13 @@
 #include <optional>
 #include <string>
 
-#include "moldau/core/result.hpp"
 #include "core/rt/event.hpp"
 #include "core/rt/task.hpp"
 #include "core/rt/world.hpp"
 #include "core/security/oauth/jwt.hpp"
 #include "core/security/oauth/key_set.hpp"
 #include "core/security/oauth/url.hpp"
+#include "moldau/core/result.hpp"
 
 namespace moldau::security::oauth {
 

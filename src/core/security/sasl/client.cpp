@@ -6,11 +6,11 @@
 #include <utility>
 
 #include "core/base/assert.hpp"
-#include "core/values/base64.hpp"
 #include "core/security/oauth/token_source.hpp"
 #include "core/security/sasl/gssapi.hpp"
 #include "core/security/sasl/messages.hpp"
 #include "core/security/sasl/scram_keys.hpp"
+#include "core/values/base64.hpp"
 
 namespace moldau::security::sasl {
 namespace {
@@ -112,7 +112,7 @@ class scram_client final : public client_exchange {
     const std::string proof = exclusive_or(client_key, hmac(of, digest(of, client_key), signed_text));
     server_signature_ = hmac(of, hmac(of, salted, "Server Key"), signed_text);
     state_ = state::sent_final;
-    co_return without_proof + ",p=" + data::to_base64(as_bytes(proof));
+    co_return without_proof + ",p=" + values::to_base64(as_bytes(proof));
   }
 
   [[nodiscard]] next_message check_signature(std::string_view received) const {

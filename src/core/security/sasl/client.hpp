@@ -5,10 +5,10 @@
 #include <string>
 #include <string_view>
 
-#include "moldau/core/result.hpp"
 #include "core/rt/task.hpp"
 #include "core/rt/world.hpp"
 #include "core/security/sasl/client_settings.hpp"
+#include "moldau/core/result.hpp"
 
 namespace moldau::security::sasl {
 

@@ -6,10 +6,10 @@
 #include <string_view>
 #include <vector>
 
-#include "moldau/core/result.hpp"
 #include "core/security/kerberos/settings.hpp"
 #include "core/security/oauth/token.hpp"
 #include "core/security/sasl/mechanism.hpp"
+#include "moldau/core/result.hpp"
 
 namespace moldau::security::sasl {
 

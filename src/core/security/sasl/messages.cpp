@@ -26,7 +26,7 @@ std::optional<std::string_view> take_attribute(std::string_view& text, std::stri
 }
 
 std::optional<std::string> take_base64(std::string_view& text, std::string_view prefix) {
-  return take_attribute(text, prefix).and_then(data::from_base64);
+  return take_attribute(text, prefix).and_then(values::from_base64);
 }
 
 std::optional<std::string> unescape_name(std::string_view text) {
@@ -103,7 +103,7 @@ std::optional<scram_server_first> parse_server_first(std::string_view text) {
 std::optional<scram_client_final> parse_client_final(std::string_view text) {
   const std::size_t last = text.rfind(",p=");
   if (last == std::string_view::npos) return std::nullopt;
-  auto proof = data::from_base64(text.substr(last + 3));
+  auto proof = values::from_base64(text.substr(last + 3));
   const std::string_view without_proof = text.substr(0, last);
   text = without_proof;
   auto header = take_base64(text, "c=");

@@ -6,8 +6,8 @@
 #include <utility>
 
 #include "core/base/assert.hpp"
-#include "core/values/base64.hpp"
 #include "core/security/sasl/messages.hpp"
+#include "core/values/base64.hpp"
 
 namespace moldau::security::sasl {
 namespace {
@@ -92,9 +92,9 @@ class scram_server final : public server_exchange {
     // The decoy is computed for known users too, so that both take the same time.
     const std::string decoy = decoy_salt(mechanism_, found.credential, first_.username);
     nonce_ = first_.nonce + random_text(home_);
-    challenge_ =
-        fmt::format("r={},s={},i={}", nonce_, data::to_base64(as_bytes(found.is_known ? found.credential.salt : decoy)),
-                    found.credential.iterations);
+    challenge_ = fmt::format("r={},s={},i={}", nonce_,
+                             values::to_base64(as_bytes(found.is_known ? found.credential.salt : decoy)),
+                             found.credential.iterations);
     state_ = state::challenged;
     return challenge{challenge_};
   }
@@ -118,7 +118,7 @@ class scram_server final : public server_exchange {
     if (stored.iterations < scram_iterations_min) {
       return refuse_openly(fmt::format("the stored credential has fewer than {} iterations", scram_iterations_min));
     }
-    return accepted{.message = "v=" + data::to_base64(as_bytes(hmac(mechanism_, stored.server_key, signed_text))),
+    return accepted{.message = "v=" + values::to_base64(as_bytes(hmac(mechanism_, stored.server_key, signed_text))),
                     .user = first_.username};
   }
 

@@ -9,12 +9,12 @@
 #include <string_view>
 #include <variant>
 
-#include "moldau/core/result.hpp"
 #include "core/rt/task.hpp"
 #include "core/rt/world.hpp"
 #include "core/security/oauth/token.hpp"
 #include "core/security/sasl/mechanism.hpp"
 #include "core/security/sasl/scram_keys.hpp"
+#include "moldau/core/result.hpp"
 
 namespace moldau::security::sasl {
 

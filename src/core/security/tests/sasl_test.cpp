@@ -5,10 +5,10 @@
 #include <string>
 #include <variant>
 
-#include "core/values/base64.hpp"
 #include "core/security/sasl/client.hpp"
 #include "core/security/sasl/messages.hpp"
 #include "core/security/sasl/server.hpp"
+#include "core/values/base64.hpp"
 #include "testing/sim/simulator.hpp"
 
 namespace moldau::security::sasl {

@@ -6,11 +6,11 @@
 #include <string>
 #include <vector>
 
-#include "moldau/core/result.hpp"
 #include "core/rt/task.hpp"
 #include "core/rt/transport.hpp"
 #include "core/rt/world.hpp"
 #include "core/security/tls/context.hpp"
+#include "moldau/core/result.hpp"
 
 namespace moldau::security::tls {
 

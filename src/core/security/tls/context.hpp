@@ -8,9 +8,9 @@
 #include <utility>
 #include <vector>
 
-#include "moldau/core/result.hpp"
 #include "core/rt/file.hpp"
 #include "core/security/tls/settings.hpp"
+#include "moldau/core/result.hpp"
 
 struct ssl_ctx_st;
 

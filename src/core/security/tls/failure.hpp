@@ -3,9 +3,9 @@
 #include <string>
 #include <string_view>
 
-#include "moldau/core/result.hpp"
 #include "core/security/tls/context.hpp"
 #include "core/security/tls/handles.hpp"
+#include "moldau/core/result.hpp"
 
 namespace moldau::security::tls {
 

@@ -3,9 +3,9 @@
 #include <string>
 #include <vector>
 
+#include "core/security/tls/handles.hpp"
 #include "moldau/core/bytes.hpp"
 #include "moldau/core/result.hpp"
-#include "core/security/tls/handles.hpp"
 
 namespace moldau::security::tls {
 

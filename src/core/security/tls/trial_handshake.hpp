@@ -5,8 +5,8 @@
 #include <string>
 #include <vector>
 
-#include "moldau/core/result.hpp"
 #include "core/security/tls/context.hpp"
+#include "moldau/core/result.hpp"
 
 /// These return the subject of the client's certificate, if the server would verify one. Errors: `invalid_config`.
 namespace moldau::security::tls {

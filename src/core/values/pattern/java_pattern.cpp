@@ -13,7 +13,7 @@
 
 #include "core/values/pattern/java_pattern_syntax.hpp"
 
-namespace moldau::data {
+namespace moldau::values {
 namespace {
 
 /// About ten milliseconds of backtracking. Patterns that users mean need a few thousand steps for a name.
@@ -210,4 +210,4 @@ std::string check_java_pattern(std::string_view pattern) {
   return compiled ? std::string() : compiled.error().message;
 }
 
-}  // namespace moldau::data
+}  // namespace moldau::values

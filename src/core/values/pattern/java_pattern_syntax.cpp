@@ -12,7 +12,7 @@
 
 #include "moldau/connect/utf8.hpp"
 
-namespace moldau::data {
+namespace moldau::values {
 namespace {
 
 constexpr std::size_t pattern_bytes_max = 1U << 20U;
@@ -438,4 +438,4 @@ result<pcre2_pattern> translate_java_pattern(std::string_view pattern) {
   return pattern_translator(pattern).translate();
 }
 
-}  // namespace moldau::data
+}  // namespace moldau::values

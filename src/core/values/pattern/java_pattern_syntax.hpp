@@ -5,7 +5,7 @@
 
 #include "moldau/core/result.hpp"
 
-namespace moldau::data {
+namespace moldau::values {
 
 /// A pattern in PCRE2's syntax, with the options that PCRE2 takes only for a whole pattern.
 struct pcre2_pattern {
@@ -20,4 +20,4 @@ struct pcre2_pattern {
 /// Errors: `errc::invalid_argument`, with the reason alone.
 [[nodiscard]] result<pcre2_pattern> translate_java_pattern(std::string_view pattern);
 
-}  // namespace moldau::data
+}  // namespace moldau::values

@@ -5,7 +5,7 @@
 #include "core/values/change_event.hpp"
 #include "core/values/logical_types.hpp"
 
-namespace moldau::data {
+namespace moldau::values {
 namespace {
 
 TEST(Envelope, GivesTheSameValueWithAndWithoutItsCachedSchema) {
@@ -46,4 +46,4 @@ TEST(ChangeEvent, GivesItsOperationAndRow) {
 }
 
 }  // namespace
-}  // namespace moldau::data
+}  // namespace moldau::values

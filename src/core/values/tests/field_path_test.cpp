@@ -4,7 +4,7 @@
 
 #include "core/values/json.hpp"
 
-namespace moldau::data {
+namespace moldau::values {
 namespace {
 
 std::string json_or_missing(const connect::value* found) {
@@ -43,4 +43,4 @@ TEST(FieldPath, FindsSchemasThroughStructuresAndMaps) {
 }
 
 }  // namespace
-}  // namespace moldau::data
+}  // namespace moldau::values

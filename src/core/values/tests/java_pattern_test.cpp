@@ -5,7 +5,7 @@
 
 #include <string>
 
-namespace moldau::data {
+namespace moldau::values {
 namespace {
 
 struct pattern_case {
@@ -80,4 +80,4 @@ TEST(JavaPattern, ReportsAMatchThatWouldNotEnd) {
 }
 
 }  // namespace
-}  // namespace moldau::data
+}  // namespace moldau::values

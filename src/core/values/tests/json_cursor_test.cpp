@@ -11,7 +11,7 @@
 #include "core/values/json_nesting.hpp"
 #include "core/values/tests/random_json.hpp"
 
-namespace moldau::data {
+namespace moldau::values {
 namespace {
 
 /// Reads from a block of the text's exact size, so that the address sanitizer finds a read past its end.
@@ -87,4 +87,4 @@ TEST(JsonNesting, IgnoresBracketsInStrings) {
 }
 
 }  // namespace
-}  // namespace moldau::data
+}  // namespace moldau::values

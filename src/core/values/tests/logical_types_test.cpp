@@ -6,7 +6,7 @@
 
 #include "core/values/json.hpp"
 
-namespace moldau::data {
+namespace moldau::values {
 namespace {
 
 using connect::schema;
@@ -60,4 +60,4 @@ TEST(LogicalTypes, ShowNestedDecimalsOfVariableScale) {
 }
 
 }  // namespace
-}  // namespace moldau::data
+}  // namespace moldau::values

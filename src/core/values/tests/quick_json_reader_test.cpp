@@ -11,7 +11,7 @@
 #include "core/values/tests/random_json.hpp"
 #include "core/values/written_numbers.hpp"
 
-namespace moldau::data {
+namespace moldau::values {
 namespace {
 
 /// Each value's kind and text, or "refused".
@@ -118,4 +118,4 @@ TEST(QuickJsonReader, FindsARepeatedNameInAWideObject) {
 }
 
 }  // namespace
-}  // namespace moldau::data
+}  // namespace moldau::values

@@ -5,7 +5,7 @@
 #include <string>
 #include <string_view>
 
-namespace moldau::data {
+namespace moldau::values {
 
 inline std::string random_json_number(std::mt19937& random) {
   const auto digits = [&](std::size_t count) {
@@ -89,4 +89,4 @@ inline void damage_json(std::mt19937& random, std::string& text) {
   text.replace(at, removed, added, damage[random() % damage.size()]);
 }
 
-}  // namespace moldau::data
+}  // namespace moldau::values

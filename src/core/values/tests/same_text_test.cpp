@@ -4,7 +4,7 @@
 
 #include <string>
 
-namespace moldau::data {
+namespace moldau::values {
 namespace {
 
 TEST(SameText, FindsADifferenceAtEveryPositionOfEverySize) {
@@ -18,4 +18,4 @@ TEST(SameText, FindsADifferenceAtEveryPositionOfEverySize) {
 }
 
 }  // namespace
-}  // namespace moldau::data
+}  // namespace moldau::values

@@ -16,7 +16,7 @@
 #include "core/values/percent_encoding.hpp"
 #include "core/values/written_numbers.hpp"
 
-namespace moldau::data {
+namespace moldau::values {
 namespace {
 
 using connect::value;
@@ -166,4 +166,4 @@ TEST(Backoff, DoublesUpToItsLimitWithoutOverflow) {
 }
 
 }  // namespace
-}  // namespace moldau::data
+}  // namespace moldau::values

@@ -12,7 +12,7 @@
 #include "core/values/zone_file.hpp"
 #include "core/values/zone_rule.hpp"
 
-namespace moldau::data {
+namespace moldau::values {
 namespace {
 
 constexpr std::int64_t zone_hour_us = 3'600'000'000;
@@ -123,4 +123,4 @@ TEST(ZoneFile, RefusesTruncatedFilesAndUnknownTypes) {
 }
 
 }  // namespace
-}  // namespace moldau::data
+}  // namespace moldau::values

@@ -11,7 +11,7 @@
 #include "core/values/zone_file.hpp"
 #include "core/values/zone_rule.hpp"
 
-namespace moldau::data {
+namespace moldau::values {
 
 namespace {
 
@@ -100,4 +100,4 @@ std::string time_zone::offset_text(std::int64_t utc_us) const {
   return {out, seconds % 60 == 0 ? std::size_t{6} : std::size_t{9}};
 }
 
-}  // namespace moldau::data
+}  // namespace moldau::values

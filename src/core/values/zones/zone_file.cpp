@@ -6,7 +6,7 @@
 #include <sstream>
 #include <utility>
 
-namespace moldau::data {
+namespace moldau::values {
 
 namespace {
 
@@ -88,4 +88,4 @@ result<zone_file> read_zone_file(const std::string& name) {
   return std::move(*parsed);
 }
 
-}  // namespace moldau::data
+}  // namespace moldau::values

@@ -5,7 +5,7 @@
 
 #include "core/values/calendar.hpp"
 
-namespace moldau::data {
+namespace moldau::values {
 
 namespace {
 constexpr std::int64_t rule_day_s = 86'400;
@@ -107,4 +107,4 @@ std::int64_t zone_rule::offset_s(std::int64_t utc_s) const {
   return is_summer ? summer_offset_s_ : standard_offset_s_;
 }
 
-}  // namespace moldau::data
+}  // namespace moldau::values

@@ -9,12 +9,12 @@
 #include <utility>
 #include <vector>
 
-#include "moldau/core/bytes.hpp"
-#include "moldau/core/record.hpp"
 #include "core/wire/compression.hpp"
 #include "core/wire/record_batch.hpp"
 #include "core/wire/record_reader.hpp"
 #include "core/wire/tests/data/java_batches.hpp"
+#include "moldau/core/bytes.hpp"
+#include "moldau/core/record.hpp"
 
 namespace moldau::wire::testing {
 

@@ -10,10 +10,10 @@
 #include <string_view>
 
 #include "core/base/metrics.hpp"
-#include "server/broker/acceptor.hpp"
-#include "server/metadata/image.hpp"
 #include "core/rt/task.hpp"
 #include "core/rt/world.hpp"
+#include "server/broker/acceptor.hpp"
+#include "server/metadata/image.hpp"
 
 namespace moldau::broker {
 

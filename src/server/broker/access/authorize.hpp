@@ -3,9 +3,9 @@
 #include <cstdint>
 #include <string_view>
 
+#include "moldau/core/result.hpp"
 #include "server/broker/access/access_rule.hpp"
 #include "server/broker/request.hpp"
-#include "moldau/core/result.hpp"
 
 namespace moldau::broker {
 

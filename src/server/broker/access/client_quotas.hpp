@@ -12,8 +12,8 @@
 #include <string_view>
 #include <tuple>
 
-#include "server/metadata/image.hpp"
 #include "core/rt/world.hpp"
+#include "server/metadata/image.hpp"
 
 namespace moldau::broker {
 

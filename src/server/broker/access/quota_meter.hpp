@@ -5,8 +5,8 @@
 
 #include "core/base/log.hpp"
 #include "core/base/metrics.hpp"
-#include "server/broker/access/client_quotas.hpp"
 #include "core/rt/world.hpp"
+#include "server/broker/access/client_quotas.hpp"
 
 namespace moldau::broker {
 

@@ -4,14 +4,14 @@
 #include <atomic>
 #include <chrono>
 
-#include "server/broker/access/throttle.hpp"
-#include "server/broker/access/throttle_field.hpp"
-#include "server/broker/node_services.hpp"
-#include "server/broker/shard.hpp"
 #include "core/bytes/endian.hpp"
 #include "core/rt/completion.hpp"
 #include "core/rt/spawn.hpp"
 #include "core/wire/protocol/api_keys.hpp"
+#include "server/broker/access/throttle.hpp"
+#include "server/broker/access/throttle_field.hpp"
+#include "server/broker/node_services.hpp"
+#include "server/broker/shard.hpp"
 
 namespace moldau::broker {
 namespace {

@@ -4,9 +4,9 @@
 #include <cstdint>
 #include <utility>
 
-#include "server/broker/request.hpp"
 #include "core/rt/task.hpp"
 #include "core/rt/world.hpp"
+#include "server/broker/request.hpp"
 
 // `request_percentage` (KIP-124). A request costs the time that cores and workers are busy with it, not its waits. The
 // cores are shared, so that time is measured in stretches: each runs to its first suspension, or to the end of a scope.

@@ -7,11 +7,11 @@
 #include <optional>
 #include <string_view>
 
+#include "core/wire/protocol/api_keys.hpp"
 #include "server/broker/access/authorizer.hpp"
 #include "server/broker/access/quota_meter.hpp"
 #include "server/broker/node_services.hpp"
 #include "server/broker/shard.hpp"
-#include "core/wire/protocol/api_keys.hpp"
 
 namespace moldau::broker {
 namespace {

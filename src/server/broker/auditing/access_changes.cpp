@@ -8,9 +8,6 @@
 #include <string>
 #include <vector>
 
-#include "server/broker/auditing/changes.hpp"
-#include "server/metadata/acls.hpp"
-#include "server/metadata/scram.hpp"
 #include "core/wire/protocol/alter_client_quotas_request.hpp"
 #include "core/wire/protocol/alter_client_quotas_response.hpp"
 #include "core/wire/protocol/alter_user_scram_credentials_request.hpp"
@@ -19,6 +16,9 @@
 #include "core/wire/protocol/create_acls_response.hpp"
 #include "core/wire/protocol/delete_acls_request.hpp"
 #include "core/wire/protocol/delete_acls_response.hpp"
+#include "server/broker/auditing/changes.hpp"
+#include "server/metadata/acls.hpp"
+#include "server/metadata/scram.hpp"
 
 namespace moldau::broker {
 namespace {

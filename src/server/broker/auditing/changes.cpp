@@ -3,7 +3,6 @@
 #include <string>
 #include <tuple>
 
-#include "server/broker/auditing/events.hpp"
 #include "core/wire/protocol/add_raft_voter_request.hpp"
 #include "core/wire/protocol/add_raft_voter_response.hpp"
 #include "core/wire/protocol/alter_share_group_offsets_request.hpp"
@@ -25,6 +24,7 @@
 #include "core/wire/protocol/update_features_response.hpp"
 #include "core/wire/protocol/write_txn_markers_request.hpp"
 #include "core/wire/protocol/write_txn_markers_response.hpp"
+#include "server/broker/auditing/events.hpp"
 
 namespace moldau::broker {
 namespace {

@@ -7,12 +7,12 @@
 #include <string_view>
 #include <utility>
 
-#include "server/broker/request.hpp"
-#include "server/metadata/image.hpp"
-#include "moldau/core/bytes.hpp"
-#include "moldau/core/errc.hpp"
 #include "core/security/audit/event.hpp"
 #include "core/wire/reader.hpp"
+#include "moldau/core/bytes.hpp"
+#include "moldau/core/errc.hpp"
+#include "server/broker/request.hpp"
+#include "server/metadata/image.hpp"
 
 /// Reads the changes out of a request and its response, so that no handler needs to know the audit log. Of an error
 /// only the code is logged, because its message may quote a secret.

@@ -4,13 +4,13 @@
 #include <utility>
 #include <variant>
 
+#include "core/security/audit/log.hpp"
+#include "core/wire/protocol/api_keys.hpp"
+#include "core/wire/protocol/response_header.hpp"
 #include "server/broker/access/throttle.hpp"
 #include "server/broker/auditing/changes.hpp"
 #include "server/broker/node_services.hpp"
 #include "server/broker/shard.hpp"
-#include "core/security/audit/log.hpp"
-#include "core/wire/protocol/api_keys.hpp"
-#include "core/wire/protocol/response_header.hpp"
 
 namespace moldau::broker {
 namespace {

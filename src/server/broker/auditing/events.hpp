@@ -3,10 +3,10 @@
 #include <functional>
 #include <string_view>
 
-#include "server/broker/request.hpp"
-#include "moldau/core/bytes.hpp"
 #include "core/rt/task.hpp"
 #include "core/security/audit/event.hpp"
+#include "moldau/core/bytes.hpp"
+#include "server/broker/request.hpp"
 
 /// The audit events of a node's Kafka listeners. Without an audit log these functions do nothing.
 namespace moldau::broker {

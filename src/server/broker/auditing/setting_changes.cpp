@@ -3,16 +3,16 @@
 #include <array>
 #include <set>
 
-#include "server/broker/auditing/changes.hpp"
 #include "core/config/definition.hpp"
 #include "core/config/listener_override.hpp"
 #include "core/config/mirror_marker.hpp"
 #include "core/config/topic_origin.hpp"
-#include "server/metadata/resource_config.hpp"
 #include "core/wire/protocol/alter_configs_request.hpp"
 #include "core/wire/protocol/alter_configs_response.hpp"
 #include "core/wire/protocol/incremental_alter_configs_request.hpp"
 #include "core/wire/protocol/incremental_alter_configs_response.hpp"
+#include "server/broker/auditing/changes.hpp"
+#include "server/metadata/resource_config.hpp"
 
 namespace moldau::broker {
 namespace {

@@ -3,8 +3,6 @@
 #include <string>
 #include <vector>
 
-#include "server/broker/auditing/changes.hpp"
-#include "server/metadata/image.hpp"
 #include "core/wire/protocol/alter_partition_reassignments_request.hpp"
 #include "core/wire/protocol/alter_partition_reassignments_response.hpp"
 #include "core/wire/protocol/alter_replica_log_dirs_request.hpp"
@@ -19,6 +17,8 @@
 #include "core/wire/protocol/delete_topics_response.hpp"
 #include "core/wire/protocol/elect_leaders_request.hpp"
 #include "core/wire/protocol/elect_leaders_response.hpp"
+#include "server/broker/auditing/changes.hpp"
+#include "server/metadata/image.hpp"
 
 namespace moldau::broker {
 namespace {

@@ -10,17 +10,7 @@
 #include <variant>
 #include <vector>
 
-#include "server/broker/auditing/events.hpp"
-#include "server/broker/authentication/login_trial.hpp"
-#include "server/broker/authentication/node_security.hpp"
-#include "server/broker/authentication/secure_listener.hpp"
-#include "server/broker/connection.hpp"
-#include "server/broker/node_services.hpp"
-#include "server/broker/serve.hpp"
-#include "server/broker/shard.hpp"
 #include "core/bytes/endian.hpp"
-#include "server/metadata/image.hpp"
-#include "server/metadata/scram.hpp"
 #include "core/security/sasl/gssapi.hpp"
 #include "core/security/sasl/messages.hpp"
 #include "core/security/tls/connection.hpp"
@@ -30,6 +20,16 @@
 #include "core/wire/protocol/sasl_authenticate_response.hpp"
 #include "core/wire/protocol/sasl_handshake_request.hpp"
 #include "core/wire/protocol/sasl_handshake_response.hpp"
+#include "server/broker/auditing/events.hpp"
+#include "server/broker/authentication/login_trial.hpp"
+#include "server/broker/authentication/node_security.hpp"
+#include "server/broker/authentication/secure_listener.hpp"
+#include "server/broker/connection.hpp"
+#include "server/broker/node_services.hpp"
+#include "server/broker/serve.hpp"
+#include "server/broker/shard.hpp"
+#include "server/metadata/image.hpp"
+#include "server/metadata/scram.hpp"
 
 namespace moldau::broker {
 namespace {

@@ -7,9 +7,9 @@
 #include <string>
 #include <string_view>
 
-#include "server/broker/request.hpp"
 #include "core/rt/task.hpp"
 #include "core/rt/world.hpp"
+#include "server/broker/request.hpp"
 
 namespace moldau::security::tls {
 class connection;

@@ -95,13 +95,13 @@ result<kerberos_rules::rule> kerberos_rules::parse_rule(std::string_view text) {
   if (take_rule_prefix(text, "(")) {
     const auto filter = take_rule_part(text, ')');
     if (!filter) return malformed;
-    MOLDAU_TRY_ASSIGN(out.filter, data::java_pattern::compile(*filter));
+    MOLDAU_TRY_ASSIGN(out.filter, values::java_pattern::compile(*filter));
   }
   if (take_rule_prefix(text, "s/")) {
     const auto search = take_rule_part(text, '/');
     const auto replacement = take_rule_part(text, '/');
     if (!search || !replacement) return malformed;
-    MOLDAU_TRY_ASSIGN(out.search, data::java_pattern::compile(*search));
+    MOLDAU_TRY_ASSIGN(out.search, values::java_pattern::compile(*search));
     out.replacement = *replacement;
     out.replaces_all = take_rule_prefix(text, "g");
   }

@@ -31,8 +31,8 @@ class kerberos_rules {
     std::size_t parts = 0;
     /// With $0 for the realm, and $1 and $2 for the parts.
     std::string format = {};
-    std::optional<data::java_pattern> filter = {};
-    std::optional<data::java_pattern> search = {};
+    std::optional<values::java_pattern> filter = {};
+    std::optional<values::java_pattern> search = {};
     std::string replacement = {};
     bool replaces_all = false;
     /// 'L', 'U', or 0 to keep the case.

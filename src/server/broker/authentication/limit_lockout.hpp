@@ -1,9 +1,9 @@
 #pragma once
 
-#include "server/broker/request.hpp"
 #include "core/config/broker_config.hpp"
-#include "moldau/core/result.hpp"
 #include "core/rt/task.hpp"
+#include "moldau/core/result.hpp"
+#include "server/broker/request.hpp"
 
 namespace moldau::broker {
 

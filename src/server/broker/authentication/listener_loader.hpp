@@ -5,11 +5,11 @@
 #include <string>
 #include <string_view>
 
-#include "server/broker/authentication/secure_listener.hpp"
 #include "core/config/broker_config.hpp"
-#include "moldau/core/result.hpp"
 #include "core/rt/file.hpp"
 #include "core/security/sasl/client_settings.hpp"
+#include "moldau/core/result.hpp"
+#include "server/broker/authentication/secure_listener.hpp"
 
 /// Turns a listener's properties and the files that they name into what its connections need. These functions block.
 namespace moldau::broker {

@@ -8,12 +8,12 @@
 #include <utility>
 
 #include "core/base/assert.hpp"
-#include "server/broker/authentication/kerberos_rules.hpp"
 #include "core/config/listener_security.hpp"
 #include "core/config/text.hpp"
 #include "core/security/kerberos/library.hpp"
 #include "core/security/sasl/client_settings.hpp"
 #include "core/security/sasl/gssapi.hpp"
+#include "server/broker/authentication/kerberos_rules.hpp"
 
 namespace moldau::broker {
 namespace {

@@ -8,10 +8,10 @@
 #include <vector>
 
 #include "core/config/broker_config.hpp"
-#include "moldau/core/result.hpp"
 #include "core/security/oauth/validator.hpp"
 #include "core/security/sasl/jaas.hpp"
 #include "core/security/sasl/server.hpp"
+#include "moldau/core/result.hpp"
 
 namespace moldau::security::sasl {
 struct gssapi_service;

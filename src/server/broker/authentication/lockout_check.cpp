@@ -7,13 +7,13 @@
 #include <string>
 #include <vector>
 
+#include "core/rt/spawn.hpp"
+#include "core/security/sasl/gssapi.hpp"
+#include "core/security/tls/trial_handshake.hpp"
 #include "server/broker/access/authorizer.hpp"
 #include "server/broker/control_plane.hpp"
 #include "server/broker/lifecycle.hpp"
 #include "server/broker/wiring/metadata_service.hpp"
-#include "core/rt/spawn.hpp"
-#include "core/security/sasl/gssapi.hpp"
-#include "core/security/tls/trial_handshake.hpp"
 
 namespace moldau::broker {
 namespace {

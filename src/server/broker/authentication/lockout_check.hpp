@@ -2,10 +2,10 @@
 
 #include <string_view>
 
+#include "core/rt/task.hpp"
+#include "moldau/core/result.hpp"
 #include "server/broker/authentication/login_trial.hpp"
 #include "server/broker/request.hpp"
-#include "moldau/core/result.hpp"
-#include "core/rt/task.hpp"
 
 namespace moldau::broker {
 

@@ -6,7 +6,6 @@
 #include <utility>
 #include <variant>
 
-#include "server/metadata/scram.hpp"
 #include "core/peer/connection.hpp"
 #include "core/security/oauth/token_source.hpp"
 #include "core/security/sasl/client.hpp"
@@ -14,6 +13,7 @@
 #include "core/security/tls/trial_handshake.hpp"
 #include "core/wire/protocol/envelope_request.hpp"
 #include "core/wire/protocol/envelope_response.hpp"
+#include "server/metadata/scram.hpp"
 
 namespace moldau::broker {
 namespace {

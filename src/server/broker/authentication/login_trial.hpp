@@ -4,11 +4,11 @@
 #include <string>
 #include <vector>
 
-#include "server/broker/authentication/listener_loader.hpp"
-#include "server/metadata/image.hpp"
-#include "moldau/core/result.hpp"
 #include "core/rt/task.hpp"
 #include "core/rt/world.hpp"
+#include "moldau/core/result.hpp"
+#include "server/broker/authentication/listener_loader.hpp"
+#include "server/metadata/image.hpp"
 
 /// Tries logins against settings that aren't in use yet. Call these functions on core 0; their arguments must outlive
 /// the tasks. An error's message says why the login would fail.

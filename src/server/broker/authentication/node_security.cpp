@@ -6,11 +6,11 @@
 #include <chrono>
 #include <utility>
 
-#include "server/broker/authentication/listener_loader.hpp"
 #include "core/config/listener_security.hpp"
 #include "core/config/text.hpp"
-#include "server/metadata/scram.hpp"
 #include "core/security/sasl/client.hpp"
+#include "server/broker/authentication/listener_loader.hpp"
+#include "server/metadata/scram.hpp"
 
 namespace moldau::broker {
 namespace {

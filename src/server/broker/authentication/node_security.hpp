@@ -9,16 +9,16 @@
 #include <string_view>
 #include <vector>
 
-#include "server/broker/authentication/login_monitor.hpp"
 #include "core/config/broker_config.hpp"
-#include "moldau/core/bytes.hpp"
-#include "moldau/core/result.hpp"
 #include "core/peer/security.hpp"
 #include "core/rt/event.hpp"
 #include "core/rt/spawn.hpp"
 #include "core/rt/task.hpp"
 #include "core/rt/world.hpp"
 #include "core/security/sasl/client_settings.hpp"
+#include "moldau/core/bytes.hpp"
+#include "moldau/core/result.hpp"
+#include "server/broker/authentication/login_monitor.hpp"
 #include "server/storage/async_mutex.hpp"
 
 namespace moldau::broker {

@@ -39,7 +39,7 @@ result<principal_mapper::rule> principal_mapper::take_rule(std::string_view& tex
   const auto pattern = take_until_slash(text);
   const auto replacement = take_until_slash(text);
   if (!pattern || !replacement) return bad_mapping_rule(forms);
-  auto compiled = data::java_pattern::compile(*pattern);
+  auto compiled = values::java_pattern::compile(*pattern);
   if (!compiled) return bad_mapping_rule(compiled.error().message);
   rule out{.pattern = *std::move(compiled), .replacement = std::string(*replacement)};
   if (text.starts_with('L') || text.starts_with('U')) {

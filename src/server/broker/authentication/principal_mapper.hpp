@@ -24,7 +24,7 @@ class principal_mapper {
  private:
   struct rule {
     /// None for DEFAULT, which keeps the subject.
-    std::optional<data::java_pattern> pattern;
+    std::optional<values::java_pattern> pattern;
     std::string replacement;
     /// 'L', 'U', or 0 to keep the case.
     char letter_case = 0;

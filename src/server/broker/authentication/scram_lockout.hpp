@@ -4,11 +4,11 @@
 #include <string>
 #include <string_view>
 
-#include "server/broker/request.hpp"
-#include "moldau/core/bytes.hpp"
-#include "moldau/core/result.hpp"
 #include "core/rt/task.hpp"
 #include "core/security/sasl/mechanism.hpp"
+#include "moldau/core/bytes.hpp"
+#include "moldau/core/result.hpp"
+#include "server/broker/request.hpp"
 
 /// Keeps changes of SCRAM users from locking out a node or the caller. Errors are `invalid_request`.
 namespace moldau::broker {

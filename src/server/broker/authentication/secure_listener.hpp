@@ -8,9 +8,9 @@
 #include <string>
 #include <vector>
 
+#include "core/security/tls/context.hpp"
 #include "server/broker/authentication/listener_settings.hpp"
 #include "server/broker/authentication/principal_mapper.hpp"
-#include "core/security/tls/context.hpp"
 
 namespace moldau::broker {
 

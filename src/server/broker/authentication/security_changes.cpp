@@ -9,6 +9,9 @@
 #include <utility>
 #include <vector>
 
+#include "core/config/listener_override.hpp"
+#include "core/config/listener_security.hpp"
+#include "core/config/text.hpp"
 #include "server/broker/access/authorize.hpp"
 #include "server/broker/authentication/authenticator.hpp"
 #include "server/broker/authentication/limit_lockout.hpp"
@@ -17,9 +20,6 @@
 #include "server/broker/control_plane.hpp"
 #include "server/broker/node_listeners.hpp"
 #include "server/broker/shard.hpp"
-#include "core/config/listener_override.hpp"
-#include "core/config/listener_security.hpp"
-#include "core/config/text.hpp"
 #include "server/metadata/image.hpp"
 
 namespace moldau::broker {

@@ -3,10 +3,10 @@
 #include <string_view>
 #include <vector>
 
+#include "core/rt/task.hpp"
+#include "moldau/core/result.hpp"
 #include "server/broker/request.hpp"
 #include "server/metadata/resource_config.hpp"
-#include "moldau/core/result.hpp"
-#include "core/rt/task.hpp"
 
 namespace moldau::broker {
 

@@ -6,16 +6,16 @@
 #include <string>
 #include <vector>
 
+#include "core/rt/task.hpp"
+#include "core/rt/world.hpp"
+#include "core/wire/directory_status.hpp"
+#include "moldau/core/ids.hpp"
+#include "moldau/core/result.hpp"
 #include "server/broker/cluster_view.hpp"
 #include "server/broker/directories/overload_detector.hpp"
 #include "server/broker/directories/slow_sync_detector.hpp"
 #include "server/broker/wiring/directories.hpp"
 #include "server/broker/wiring/disk_watchdog.hpp"
-#include "moldau/core/ids.hpp"
-#include "moldau/core/result.hpp"
-#include "core/rt/task.hpp"
-#include "core/rt/world.hpp"
-#include "core/wire/directory_status.hpp"
 
 namespace moldau::storage {
 class log_manager;

@@ -2,8 +2,8 @@
 
 #include <vector>
 
-#include "server/metadata/changes.hpp"
 #include "core/rt/task.hpp"
+#include "server/metadata/changes.hpp"
 
 namespace moldau::wire::protocol {
 struct assign_replicas_to_dirs_request;

@@ -3,9 +3,9 @@
 #include <cstddef>
 #include <optional>
 
-#include "server/broker/wiring/disk_monitor.hpp"
-#include "moldau/core/ids.hpp"
 #include "core/rt/task.hpp"
+#include "moldau/core/ids.hpp"
+#include "server/broker/wiring/disk_monitor.hpp"
 
 namespace moldau::broker {
 

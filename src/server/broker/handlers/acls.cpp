@@ -3,15 +3,15 @@
 #include <string_view>
 #include <vector>
 
-#include "server/broker/controller_call.hpp"
-#include "server/broker/handlers.hpp"
-#include "server/metadata/acls.hpp"
 #include "core/wire/protocol/create_acls_request.hpp"
 #include "core/wire/protocol/create_acls_response.hpp"
 #include "core/wire/protocol/delete_acls_request.hpp"
 #include "core/wire/protocol/delete_acls_response.hpp"
 #include "core/wire/protocol/describe_acls_request.hpp"
 #include "core/wire/protocol/describe_acls_response.hpp"
+#include "server/broker/controller_call.hpp"
+#include "server/broker/handlers.hpp"
+#include "server/metadata/acls.hpp"
 
 namespace moldau::broker {
 namespace {

@@ -2,15 +2,15 @@
 #include <map>
 #include <vector>
 
+#include "core/rt/spawn.hpp"
+#include "core/wire/protocol/add_partitions_to_txn_request.hpp"
+#include "core/wire/protocol/add_partitions_to_txn_response.hpp"
 #include "server/broker/access/authorize.hpp"
 #include "server/broker/handlers.hpp"
 #include "server/broker/serve.hpp"
 #include "server/broker/shard.hpp"
 #include "server/broker/topic_view.hpp"
 #include "server/broker/transactions/transaction_calls.hpp"
-#include "core/rt/spawn.hpp"
-#include "core/wire/protocol/add_partitions_to_txn_request.hpp"
-#include "core/wire/protocol/add_partitions_to_txn_response.hpp"
 
 namespace moldau::broker {
 namespace {

@@ -1,10 +1,10 @@
 #include <algorithm>
 #include <string>
 
-#include "server/broker/handlers.hpp"
-#include "server/broker/voter_change_call.hpp"
 #include "core/wire/protocol/add_raft_voter_request.hpp"
 #include "core/wire/protocol/add_raft_voter_response.hpp"
+#include "server/broker/handlers.hpp"
+#include "server/broker/voter_change_call.hpp"
 
 namespace moldau::broker {
 namespace {

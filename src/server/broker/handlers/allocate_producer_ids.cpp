@@ -1,7 +1,7 @@
-#include "server/broker/controller_call.hpp"
-#include "server/broker/handlers.hpp"
 #include "core/wire/protocol/allocate_producer_ids_request.hpp"
 #include "core/wire/protocol/allocate_producer_ids_response.hpp"
+#include "server/broker/controller_call.hpp"
+#include "server/broker/handlers.hpp"
 
 namespace moldau::broker {
 

@@ -1,7 +1,7 @@
-#include "server/broker/alter_configs_call.hpp"
-#include "server/broker/handlers.hpp"
 #include "core/wire/protocol/alter_configs_request.hpp"
 #include "core/wire/protocol/alter_configs_response.hpp"
+#include "server/broker/alter_configs_call.hpp"
+#include "server/broker/handlers.hpp"
 
 namespace moldau::broker {
 

@@ -1,7 +1,7 @@
-#include "server/broker/controller_call.hpp"
-#include "server/broker/handlers.hpp"
 #include "core/wire/protocol/alter_partition_reassignments_request.hpp"
 #include "core/wire/protocol/alter_partition_reassignments_response.hpp"
+#include "server/broker/controller_call.hpp"
+#include "server/broker/handlers.hpp"
 
 namespace moldau::broker {
 

@@ -2,13 +2,13 @@
 #include <map>
 #include <string_view>
 
+#include "core/wire/protocol/alter_replica_log_dirs_request.hpp"
+#include "core/wire/protocol/alter_replica_log_dirs_response.hpp"
 #include "server/broker/control_plane.hpp"
 #include "server/broker/handlers.hpp"
 #include "server/broker/replication/directory_mover.hpp"
 #include "server/broker/serve.hpp"
 #include "server/broker/shard.hpp"
-#include "core/wire/protocol/alter_replica_log_dirs_request.hpp"
-#include "core/wire/protocol/alter_replica_log_dirs_response.hpp"
 
 namespace moldau::broker {
 namespace {

@@ -1,12 +1,12 @@
 #include <map>
 
+#include "core/wire/protocol/alter_share_group_offsets_request.hpp"
+#include "core/wire/protocol/alter_share_group_offsets_response.hpp"
 #include "server/broker/access/authorize.hpp"
 #include "server/broker/group_call.hpp"
 #include "server/broker/handlers.hpp"
 #include "server/broker/share/share_service.hpp"
 #include "server/broker/share/state_calls.hpp"
-#include "core/wire/protocol/alter_share_group_offsets_request.hpp"
-#include "core/wire/protocol/alter_share_group_offsets_response.hpp"
 
 namespace moldau::broker {
 namespace {

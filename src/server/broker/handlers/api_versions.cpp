@@ -1,14 +1,14 @@
 #include <algorithm>
 #include <cctype>
 
+#include "core/wire/protocol/api_versions_request.hpp"
+#include "core/wire/protocol/api_versions_response.hpp"
 #include "server/broker/api_table.hpp"
 #include "server/broker/handlers.hpp"
 #include "server/broker/node_services.hpp"
 #include "server/broker/serve.hpp"
 #include "server/broker/shard.hpp"
 #include "server/metadata/format.hpp"
-#include "core/wire/protocol/api_versions_request.hpp"
-#include "core/wire/protocol/api_versions_response.hpp"
 
 namespace moldau::broker {
 namespace {

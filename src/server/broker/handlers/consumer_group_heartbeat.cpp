@@ -1,12 +1,12 @@
 #include <algorithm>
 #include <memory>
 
+#include "core/wire/protocol/consumer_group_heartbeat_request.hpp"
+#include "core/wire/protocol/consumer_group_heartbeat_response.hpp"
 #include "server/broker/access/authorize.hpp"
 #include "server/broker/access/authorizer.hpp"
 #include "server/broker/group_call.hpp"
 #include "server/broker/handlers.hpp"
-#include "core/wire/protocol/consumer_group_heartbeat_request.hpp"
-#include "core/wire/protocol/consumer_group_heartbeat_response.hpp"
 
 namespace moldau::broker {
 namespace {

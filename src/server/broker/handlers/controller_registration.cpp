@@ -1,7 +1,7 @@
-#include "server/broker/controller_call.hpp"
-#include "server/broker/handlers.hpp"
 #include "core/wire/protocol/controller_registration_request.hpp"
 #include "core/wire/protocol/controller_registration_response.hpp"
+#include "server/broker/controller_call.hpp"
+#include "server/broker/handlers.hpp"
 
 namespace moldau::broker {
 

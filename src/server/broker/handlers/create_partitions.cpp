@@ -9,14 +9,14 @@
 #include <utility>
 #include <vector>
 
+#include "core/config/mirror_marker.hpp"
+#include "core/wire/protocol/create_partitions_request.hpp"
+#include "core/wire/protocol/create_partitions_response.hpp"
 #include "server/broker/access/authorize.hpp"
 #include "server/broker/access/mutation_quota.hpp"
 #include "server/broker/controller_call.hpp"
 #include "server/broker/handlers.hpp"
 #include "server/broker/replication/role_waits.hpp"
-#include "core/config/mirror_marker.hpp"
-#include "core/wire/protocol/create_partitions_request.hpp"
-#include "core/wire/protocol/create_partitions_response.hpp"
 
 namespace moldau::broker {
 namespace {

@@ -3,13 +3,13 @@
 #include <string_view>
 #include <vector>
 
+#include "core/wire/protocol/create_topics_request.hpp"
+#include "core/wire/protocol/create_topics_response.hpp"
 #include "server/broker/access/authorize.hpp"
 #include "server/broker/access/mutation_quota.hpp"
 #include "server/broker/controller_call.hpp"
 #include "server/broker/handlers.hpp"
 #include "server/broker/replication/role_waits.hpp"
-#include "core/wire/protocol/create_topics_request.hpp"
-#include "core/wire/protocol/create_topics_response.hpp"
 
 namespace moldau::broker {
 

@@ -1,8 +1,6 @@
 // Delegation tokens aren't implemented. These are the responses of a Kafka broker without delegation.token.secret.key.
 // Clients that guess a broker's release from its APIs take one without these four for Kafka 1.0.
 
-#include "server/broker/handlers.hpp"
-#include "server/broker/serve.hpp"
 #include "core/wire/protocol/create_delegation_token_request.hpp"
 #include "core/wire/protocol/create_delegation_token_response.hpp"
 #include "core/wire/protocol/describe_delegation_token_request.hpp"
@@ -11,6 +9,8 @@
 #include "core/wire/protocol/expire_delegation_token_response.hpp"
 #include "core/wire/protocol/renew_delegation_token_request.hpp"
 #include "core/wire/protocol/renew_delegation_token_response.hpp"
+#include "server/broker/handlers.hpp"
+#include "server/broker/serve.hpp"
 
 namespace moldau::broker {
 namespace {

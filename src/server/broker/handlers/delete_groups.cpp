@@ -2,12 +2,12 @@
 #include <set>
 #include <vector>
 
+#include "core/wire/protocol/delete_groups_request.hpp"
+#include "core/wire/protocol/delete_groups_response.hpp"
 #include "server/broker/access/authorize.hpp"
 #include "server/broker/group_call.hpp"
 #include "server/broker/handlers.hpp"
 #include "server/broker/share/state_calls.hpp"
-#include "core/wire/protocol/delete_groups_request.hpp"
-#include "core/wire/protocol/delete_groups_response.hpp"
 
 namespace moldau::broker {
 namespace {

@@ -1,6 +1,8 @@
 #include <algorithm>
 #include <chrono>
 
+#include "core/wire/protocol/delete_records_request.hpp"
+#include "core/wire/protocol/delete_records_response.hpp"
 #include "server/broker/access/authorize.hpp"
 #include "server/broker/control_plane.hpp"
 #include "server/broker/handlers.hpp"
@@ -10,8 +12,6 @@
 #include "server/replica/partition.hpp"
 #include "server/storage/log.hpp"
 #include "server/storage/log_manager.hpp"
-#include "core/wire/protocol/delete_records_request.hpp"
-#include "core/wire/protocol/delete_records_response.hpp"
 
 namespace moldau::broker {
 namespace {

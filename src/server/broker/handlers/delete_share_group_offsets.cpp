@@ -1,11 +1,11 @@
 #include <set>
 
+#include "core/wire/protocol/delete_share_group_offsets_request.hpp"
+#include "core/wire/protocol/delete_share_group_offsets_response.hpp"
 #include "server/broker/access/authorize.hpp"
 #include "server/broker/group_call.hpp"
 #include "server/broker/handlers.hpp"
 #include "server/broker/share/state_calls.hpp"
-#include "core/wire/protocol/delete_share_group_offsets_request.hpp"
-#include "core/wire/protocol/delete_share_group_offsets_response.hpp"
 
 namespace moldau::broker {
 namespace {

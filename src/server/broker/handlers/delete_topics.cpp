@@ -2,12 +2,12 @@
 #include <string_view>
 #include <vector>
 
+#include "core/wire/protocol/delete_topics_request.hpp"
+#include "core/wire/protocol/delete_topics_response.hpp"
 #include "server/broker/access/authorize.hpp"
 #include "server/broker/access/mutation_quota.hpp"
 #include "server/broker/controller_call.hpp"
 #include "server/broker/handlers.hpp"
-#include "core/wire/protocol/delete_topics_request.hpp"
-#include "core/wire/protocol/delete_topics_response.hpp"
 
 namespace moldau::broker {
 namespace {

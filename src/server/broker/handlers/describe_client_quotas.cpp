@@ -4,12 +4,12 @@
 #include <set>
 #include <string>
 
+#include "core/wire/protocol/describe_client_quotas_request.hpp"
+#include "core/wire/protocol/describe_client_quotas_response.hpp"
 #include "server/broker/handlers.hpp"
 #include "server/broker/serve.hpp"
 #include "server/broker/shard.hpp"
 #include "server/metadata/quotas.hpp"
-#include "core/wire/protocol/describe_client_quotas_request.hpp"
-#include "core/wire/protocol/describe_client_quotas_response.hpp"
 
 namespace moldau::broker {
 namespace {

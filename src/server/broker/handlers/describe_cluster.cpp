@@ -1,5 +1,7 @@
 #include <fmt/format.h>
 
+#include "core/wire/protocol/describe_cluster_request.hpp"
+#include "core/wire/protocol/describe_cluster_response.hpp"
 #include "server/broker/access/authorize.hpp"
 #include "server/broker/control_plane.hpp"
 #include "server/broker/handlers.hpp"
@@ -7,8 +9,6 @@
 #include "server/broker/serve.hpp"
 #include "server/broker/shard.hpp"
 #include "server/broker/wiring/metadata_service.hpp"
-#include "core/wire/protocol/describe_cluster_request.hpp"
-#include "core/wire/protocol/describe_cluster_response.hpp"
 
 namespace moldau::broker {
 namespace {

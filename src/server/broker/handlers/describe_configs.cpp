@@ -5,6 +5,10 @@
 #include <optional>
 
 #include "core/base/topic_name.hpp"
+#include "core/config/broker_config.hpp"
+#include "core/config/topic_config.hpp"
+#include "core/wire/protocol/describe_configs_request.hpp"
+#include "core/wire/protocol/describe_configs_response.hpp"
 #include "server/broker/access/authorize.hpp"
 #include "server/broker/handlers.hpp"
 #include "server/broker/loggers.hpp"
@@ -12,11 +16,7 @@
 #include "server/broker/serve.hpp"
 #include "server/broker/shard.hpp"
 #include "server/broker/topic_view.hpp"
-#include "core/config/broker_config.hpp"
-#include "core/config/topic_config.hpp"
 #include "server/metadata/resource_config.hpp"
-#include "core/wire/protocol/describe_configs_request.hpp"
-#include "core/wire/protocol/describe_configs_response.hpp"
 
 namespace moldau::broker {
 namespace {

@@ -9,6 +9,9 @@
 #include <string_view>
 #include <utility>
 
+#include "core/wire/directory_status.hpp"
+#include "core/wire/protocol/describe_log_dirs_request.hpp"
+#include "core/wire/protocol/describe_log_dirs_response.hpp"
 #include "server/broker/control_plane.hpp"
 #include "server/broker/directories/directory_health.hpp"
 #include "server/broker/handlers.hpp"
@@ -18,9 +21,6 @@
 #include "server/metadata/records.hpp"
 #include "server/replica/partition.hpp"
 #include "server/storage/log_manager.hpp"
-#include "core/wire/directory_status.hpp"
-#include "core/wire/protocol/describe_log_dirs_request.hpp"
-#include "core/wire/protocol/describe_log_dirs_response.hpp"
 
 namespace moldau::broker {
 namespace {

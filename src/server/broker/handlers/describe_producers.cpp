@@ -3,13 +3,13 @@
 #include <utility>
 
 #include "core/base/topic_name.hpp"
+#include "core/wire/protocol/describe_producers_request.hpp"
+#include "core/wire/protocol/describe_producers_response.hpp"
 #include "server/broker/access/authorize.hpp"
 #include "server/broker/handlers.hpp"
 #include "server/broker/partition_calls.hpp"
 #include "server/broker/serve.hpp"
 #include "server/replica/partition.hpp"
-#include "core/wire/protocol/describe_producers_request.hpp"
-#include "core/wire/protocol/describe_producers_response.hpp"
 
 namespace moldau::broker {
 namespace {

@@ -1,3 +1,5 @@
+#include "core/wire/protocol/describe_quorum_request.hpp"
+#include "core/wire/protocol/describe_quorum_response.hpp"
 #include "server/broker/api_table.hpp"
 #include "server/broker/control_plane.hpp"
 #include "server/broker/forwarding.hpp"
@@ -5,8 +7,6 @@
 #include "server/broker/serve.hpp"
 #include "server/broker/shard.hpp"
 #include "server/broker/wiring/metadata_service.hpp"
-#include "core/wire/protocol/describe_quorum_request.hpp"
-#include "core/wire/protocol/describe_quorum_response.hpp"
 
 namespace moldau::broker {
 namespace {

@@ -2,6 +2,8 @@
 #include <map>
 #include <vector>
 
+#include "core/wire/protocol/describe_share_group_offsets_request.hpp"
+#include "core/wire/protocol/describe_share_group_offsets_response.hpp"
 #include "server/broker/access/authorize.hpp"
 #include "server/broker/group_call.hpp"
 #include "server/broker/handlers.hpp"
@@ -9,8 +11,6 @@
 #include "server/broker/share/leader_backlogs.hpp"
 #include "server/broker/share/share_service.hpp"
 #include "server/broker/share/state_calls.hpp"
-#include "core/wire/protocol/describe_share_group_offsets_request.hpp"
-#include "core/wire/protocol/describe_share_group_offsets_response.hpp"
 
 namespace moldau::broker {
 namespace {

@@ -2,13 +2,13 @@
 #include <set>
 
 #include "core/base/topic_name.hpp"
+#include "core/wire/protocol/describe_topic_partitions_request.hpp"
+#include "core/wire/protocol/describe_topic_partitions_response.hpp"
 #include "server/broker/access/authorize.hpp"
 #include "server/broker/handlers.hpp"
 #include "server/broker/serve.hpp"
 #include "server/broker/shard.hpp"
 #include "server/broker/topic_view.hpp"
-#include "core/wire/protocol/describe_topic_partitions_request.hpp"
-#include "core/wire/protocol/describe_topic_partitions_response.hpp"
 
 namespace moldau::broker {
 namespace {

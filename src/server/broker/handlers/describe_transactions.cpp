@@ -1,11 +1,11 @@
 #include <set>
 
+#include "core/wire/protocol/describe_transactions_request.hpp"
+#include "core/wire/protocol/describe_transactions_response.hpp"
 #include "server/broker/access/authorize.hpp"
 #include "server/broker/handlers.hpp"
 #include "server/broker/serve.hpp"
 #include "server/broker/transactions/transaction_calls.hpp"
-#include "core/wire/protocol/describe_transactions_request.hpp"
-#include "core/wire/protocol/describe_transactions_response.hpp"
 
 namespace moldau::broker {
 namespace {

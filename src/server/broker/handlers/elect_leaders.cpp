@@ -1,7 +1,7 @@
-#include "server/broker/controller_call.hpp"
-#include "server/broker/handlers.hpp"
 #include "core/wire/protocol/elect_leaders_request.hpp"
 #include "core/wire/protocol/elect_leaders_response.hpp"
+#include "server/broker/controller_call.hpp"
+#include "server/broker/handlers.hpp"
 
 namespace moldau::broker {
 

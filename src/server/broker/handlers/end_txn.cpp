@@ -1,9 +1,9 @@
+#include "core/wire/protocol/end_txn_request.hpp"
+#include "core/wire/protocol/end_txn_response.hpp"
 #include "server/broker/access/authorize.hpp"
 #include "server/broker/handlers.hpp"
 #include "server/broker/serve.hpp"
 #include "server/broker/transactions/transaction_calls.hpp"
-#include "core/wire/protocol/end_txn_request.hpp"
-#include "core/wire/protocol/end_txn_response.hpp"
 
 namespace moldau::broker {
 namespace {

@@ -1,10 +1,10 @@
 #include <memory>
 
+#include "core/wire/protocol/envelope_request.hpp"
+#include "core/wire/protocol/envelope_response.hpp"
 #include "server/broker/forwarding.hpp"
 #include "server/broker/handlers.hpp"
 #include "server/broker/serve.hpp"
-#include "core/wire/protocol/envelope_request.hpp"
-#include "core/wire/protocol/envelope_response.hpp"
 
 namespace moldau::broker {
 namespace {

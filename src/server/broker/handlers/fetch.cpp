@@ -6,6 +6,11 @@
 #include <utility>
 #include <variant>
 
+#include "core/config/mirror_marker.hpp"
+#include "core/rt/callback_list.hpp"
+#include "core/wire/protocol/fetch_request.hpp"
+#include "core/wire/protocol/fetch_response.hpp"
+#include "core/wire/record_batch.hpp"
 #include "server/broker/access/authorize.hpp"
 #include "server/broker/access/request_quota.hpp"
 #include "server/broker/access/throttle.hpp"
@@ -27,13 +32,8 @@
 #include "server/broker/transactions/read_end.hpp"
 #include "server/broker/wiring/paced_read.hpp"
 #include "server/broker/wiring/stall_guard.hpp"
-#include "core/config/mirror_marker.hpp"
 #include "server/replica/partition.hpp"
-#include "core/rt/callback_list.hpp"
 #include "server/storage/log.hpp"
-#include "core/wire/protocol/fetch_request.hpp"
-#include "core/wire/protocol/fetch_response.hpp"
-#include "core/wire/record_batch.hpp"
 
 namespace moldau::broker {
 namespace {

@@ -6,6 +6,8 @@
 #include <utility>
 
 #include "core/base/topic_name.hpp"
+#include "core/wire/protocol/fetch_request.hpp"
+#include "core/wire/protocol/fetch_response.hpp"
 #include "server/broker/control_plane.hpp"
 #include "server/broker/handlers.hpp"
 #include "server/broker/long_poll.hpp"
@@ -14,8 +16,6 @@
 #include "server/broker/shard.hpp"
 #include "server/broker/wiring/metadata_service.hpp"
 #include "server/storage/log.hpp"
-#include "core/wire/protocol/fetch_request.hpp"
-#include "core/wire/protocol/fetch_response.hpp"
 
 namespace moldau::broker {
 namespace {

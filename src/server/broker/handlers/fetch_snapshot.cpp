@@ -1,14 +1,14 @@
 #include <algorithm>
 
 #include "core/base/topic_name.hpp"
+#include "core/wire/protocol/fetch_snapshot_request.hpp"
+#include "core/wire/protocol/fetch_snapshot_response.hpp"
 #include "server/broker/control_plane.hpp"
 #include "server/broker/handlers.hpp"
 #include "server/broker/quorum/metadata_reader.hpp"
 #include "server/broker/serve.hpp"
 #include "server/broker/shard.hpp"
 #include "server/broker/wiring/metadata_service.hpp"
-#include "core/wire/protocol/fetch_snapshot_request.hpp"
-#include "core/wire/protocol/fetch_snapshot_response.hpp"
 
 namespace moldau::broker {
 namespace {

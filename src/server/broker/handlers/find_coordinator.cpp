@@ -3,6 +3,8 @@
 #include <utility>
 #include <vector>
 
+#include "core/wire/protocol/find_coordinator_request.hpp"
+#include "core/wire/protocol/find_coordinator_response.hpp"
 #include "server/broker/access/authorize.hpp"
 #include "server/broker/auto_create.hpp"
 #include "server/broker/group_call.hpp"
@@ -13,8 +15,6 @@
 #include "server/broker/share/state_calls.hpp"
 #include "server/broker/transactions/transaction_calls.hpp"
 #include "server/broker/wiring/group_service.hpp"
-#include "core/wire/protocol/find_coordinator_request.hpp"
-#include "core/wire/protocol/find_coordinator_response.hpp"
 
 namespace moldau::broker {
 namespace {

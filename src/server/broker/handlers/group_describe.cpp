@@ -2,13 +2,13 @@
 #include <algorithm>
 #include <vector>
 
-#include "server/broker/access/authorize.hpp"
-#include "server/broker/group_call.hpp"
-#include "server/broker/handlers.hpp"
 #include "core/wire/protocol/consumer_group_describe_request.hpp"
 #include "core/wire/protocol/consumer_group_describe_response.hpp"
 #include "core/wire/protocol/share_group_describe_request.hpp"
 #include "core/wire/protocol/share_group_describe_response.hpp"
+#include "server/broker/access/authorize.hpp"
+#include "server/broker/group_call.hpp"
+#include "server/broker/handlers.hpp"
 
 namespace moldau::broker {
 namespace {

@@ -1,8 +1,8 @@
+#include "core/wire/protocol/heartbeat_request.hpp"
+#include "core/wire/protocol/heartbeat_response.hpp"
 #include "server/broker/access/authorize.hpp"
 #include "server/broker/group_call.hpp"
 #include "server/broker/handlers.hpp"
-#include "core/wire/protocol/heartbeat_request.hpp"
-#include "core/wire/protocol/heartbeat_response.hpp"
 
 namespace moldau::broker {
 namespace {

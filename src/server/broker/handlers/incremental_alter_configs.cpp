@@ -1,12 +1,12 @@
 #include <cstdint>
 #include <vector>
 
+#include "core/wire/protocol/incremental_alter_configs_request.hpp"
+#include "core/wire/protocol/incremental_alter_configs_response.hpp"
 #include "server/broker/alter_configs_call.hpp"
 #include "server/broker/handlers.hpp"
 #include "server/broker/loggers.hpp"
 #include "server/metadata/resource_config.hpp"
-#include "core/wire/protocol/incremental_alter_configs_request.hpp"
-#include "core/wire/protocol/incremental_alter_configs_response.hpp"
 
 namespace moldau::broker {
 

@@ -1,3 +1,5 @@
+#include "core/wire/protocol/init_producer_id_request.hpp"
+#include "core/wire/protocol/init_producer_id_response.hpp"
 #include "server/broker/access/authorize.hpp"
 #include "server/broker/auditing/events.hpp"
 #include "server/broker/control_plane.hpp"
@@ -7,8 +9,6 @@
 #include "server/broker/shard.hpp"
 #include "server/broker/transactions/transaction_calls.hpp"
 #include "server/broker/wiring/producer_id_range.hpp"
-#include "core/wire/protocol/init_producer_id_request.hpp"
-#include "core/wire/protocol/init_producer_id_response.hpp"
 
 namespace moldau::broker {
 namespace {

@@ -1,10 +1,10 @@
 #include <vector>
 
+#include "core/wire/protocol/leave_group_request.hpp"
+#include "core/wire/protocol/leave_group_response.hpp"
 #include "server/broker/access/authorize.hpp"
 #include "server/broker/group_call.hpp"
 #include "server/broker/handlers.hpp"
-#include "core/wire/protocol/leave_group_request.hpp"
-#include "core/wire/protocol/leave_group_response.hpp"
 
 namespace moldau::broker {
 namespace {

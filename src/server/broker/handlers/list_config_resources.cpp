@@ -4,11 +4,11 @@
 #include <array>
 #include <memory>
 
+#include "core/wire/protocol/list_config_resources_request.hpp"
+#include "core/wire/protocol/list_config_resources_response.hpp"
 #include "server/broker/handlers.hpp"
 #include "server/broker/serve.hpp"
 #include "server/broker/shard.hpp"
-#include "core/wire/protocol/list_config_resources_request.hpp"
-#include "core/wire/protocol/list_config_resources_response.hpp"
 
 namespace moldau::broker {
 namespace {

@@ -1,12 +1,12 @@
 #include <algorithm>
 #include <vector>
 
+#include "core/wire/protocol/list_groups_request.hpp"
+#include "core/wire/protocol/list_groups_response.hpp"
 #include "server/broker/access/authorize.hpp"
 #include "server/broker/group_call.hpp"
 #include "server/broker/handlers.hpp"
 #include "server/broker/wiring/group_service.hpp"
-#include "core/wire/protocol/list_groups_request.hpp"
-#include "core/wire/protocol/list_groups_response.hpp"
 
 namespace moldau::broker {
 namespace {

@@ -5,6 +5,9 @@
 #include <utility>
 #include <vector>
 
+#include "core/wire/complete_start.hpp"
+#include "core/wire/protocol/list_offsets_request.hpp"
+#include "core/wire/protocol/list_offsets_response.hpp"
 #include "server/broker/access/authorize.hpp"
 #include "server/broker/handlers.hpp"
 #include "server/broker/lag/backlog_calls.hpp"
@@ -18,9 +21,6 @@
 #include "server/metadata/remote_log.hpp"
 #include "server/replica/partition.hpp"
 #include "server/storage/log.hpp"
-#include "core/wire/complete_start.hpp"
-#include "core/wire/protocol/list_offsets_request.hpp"
-#include "core/wire/protocol/list_offsets_response.hpp"
 
 namespace moldau::broker {
 namespace {

@@ -4,14 +4,14 @@
 #include <string>
 #include <vector>
 
+#include "core/wire/protocol/list_transactions_request.hpp"
+#include "core/wire/protocol/list_transactions_response.hpp"
 #include "server/broker/access/authorize.hpp"
 #include "server/broker/handlers.hpp"
 #include "server/broker/serve.hpp"
 #include "server/broker/shard.hpp"
 #include "server/broker/transactions/transaction_service.hpp"
 #include "server/coord/regex.hpp"
-#include "core/wire/protocol/list_transactions_request.hpp"
-#include "core/wire/protocol/list_transactions_response.hpp"
 
 namespace moldau::broker {
 namespace {

@@ -7,6 +7,9 @@
 #include <utility>
 
 #include "core/base/topic_name.hpp"
+#include "core/config/topic_rules.hpp"
+#include "core/wire/protocol/metadata_request.hpp"
+#include "core/wire/protocol/metadata_response.hpp"
 #include "server/broker/access/authorize.hpp"
 #include "server/broker/access/throttle.hpp"
 #include "server/broker/auto_create.hpp"
@@ -15,9 +18,6 @@
 #include "server/broker/serve.hpp"
 #include "server/broker/shard.hpp"
 #include "server/broker/topic_view.hpp"
-#include "core/config/topic_rules.hpp"
-#include "core/wire/protocol/metadata_request.hpp"
-#include "core/wire/protocol/metadata_response.hpp"
 
 namespace moldau::broker {
 namespace {

@@ -1,11 +1,11 @@
 #include <vector>
 
+#include "core/wire/protocol/offset_commit_request.hpp"
+#include "core/wire/protocol/offset_commit_response.hpp"
 #include "server/broker/access/authorize.hpp"
 #include "server/broker/auditing/offset_changes.hpp"
 #include "server/broker/group_call.hpp"
 #include "server/broker/handlers.hpp"
-#include "core/wire/protocol/offset_commit_request.hpp"
-#include "core/wire/protocol/offset_commit_response.hpp"
 
 namespace moldau::broker {
 namespace {

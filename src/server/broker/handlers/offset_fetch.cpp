@@ -5,11 +5,11 @@
 #include <utility>
 #include <vector>
 
+#include "core/wire/protocol/offset_fetch_request.hpp"
+#include "core/wire/protocol/offset_fetch_response.hpp"
 #include "server/broker/access/authorize.hpp"
 #include "server/broker/group_call.hpp"
 #include "server/broker/handlers.hpp"
-#include "core/wire/protocol/offset_fetch_request.hpp"
-#include "core/wire/protocol/offset_fetch_response.hpp"
 
 namespace moldau::broker {
 namespace {

@@ -1,10 +1,10 @@
+#include "core/wire/protocol/offset_for_leader_epoch_request.hpp"
+#include "core/wire/protocol/offset_for_leader_epoch_response.hpp"
 #include "server/broker/access/authorize.hpp"
 #include "server/broker/handlers.hpp"
 #include "server/broker/partition_calls.hpp"
 #include "server/broker/serve.hpp"
 #include "server/replica/partition.hpp"
-#include "core/wire/protocol/offset_for_leader_epoch_request.hpp"
-#include "core/wire/protocol/offset_for_leader_epoch_response.hpp"
 
 namespace moldau::broker {
 namespace {

@@ -7,6 +7,11 @@
 #include <iterator>
 #include <vector>
 
+#include "core/rt/spawn.hpp"
+#include "core/wire/protocol/produce_request.hpp"
+#include "core/wire/protocol/produce_response.hpp"
+#include "core/wire/record_validation.hpp"
+#include "core/wire/restored_batches.hpp"
 #include "server/broker/access/authorize.hpp"
 #include "server/broker/access/request_quota.hpp"
 #include "server/broker/access/throttle.hpp"
@@ -25,11 +30,6 @@
 #include "server/broker/wiring/disk_monitor.hpp"
 #include "server/broker/wiring/disk_watchdog.hpp"
 #include "server/replica/partition.hpp"
-#include "core/rt/spawn.hpp"
-#include "core/wire/protocol/produce_request.hpp"
-#include "core/wire/protocol/produce_response.hpp"
-#include "core/wire/record_validation.hpp"
-#include "core/wire/restored_batches.hpp"
 
 namespace moldau::broker {
 namespace {

@@ -1,7 +1,7 @@
-#include "server/broker/handlers.hpp"
-#include "server/broker/voter_change_call.hpp"
 #include "core/wire/protocol/remove_raft_voter_request.hpp"
 #include "core/wire/protocol/remove_raft_voter_response.hpp"
+#include "server/broker/handlers.hpp"
+#include "server/broker/voter_change_call.hpp"
 
 namespace moldau::broker {
 namespace {

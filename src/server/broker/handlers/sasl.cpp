@@ -1,11 +1,11 @@
 // The connection's authenticator serves SASL requests. They get here only where no login is due: on a listener without
 // SASL, or during a session that needs no renewal.
-#include "server/broker/handlers.hpp"
-#include "server/broker/serve.hpp"
 #include "core/wire/protocol/sasl_authenticate_request.hpp"
 #include "core/wire/protocol/sasl_authenticate_response.hpp"
 #include "core/wire/protocol/sasl_handshake_request.hpp"
 #include "core/wire/protocol/sasl_handshake_response.hpp"
+#include "server/broker/handlers.hpp"
+#include "server/broker/serve.hpp"
 
 namespace moldau::broker {
 

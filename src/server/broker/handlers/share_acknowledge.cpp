@@ -1,8 +1,8 @@
+#include "core/wire/protocol/share_acknowledge_request.hpp"
+#include "core/wire/protocol/share_acknowledge_response.hpp"
 #include "server/broker/handlers.hpp"
 #include "server/broker/serve.hpp"
 #include "server/broker/share/share_call.hpp"
-#include "core/wire/protocol/share_acknowledge_request.hpp"
-#include "core/wire/protocol/share_acknowledge_response.hpp"
 
 namespace moldau::broker {
 namespace {

@@ -6,6 +6,8 @@
 #include <span>
 #include <tuple>
 
+#include "core/wire/protocol/share_fetch_request.hpp"
+#include "core/wire/protocol/share_fetch_response.hpp"
 #include "server/broker/access/throttle.hpp"
 #include "server/broker/handlers.hpp"
 #include "server/broker/long_poll.hpp"
@@ -14,8 +16,6 @@
 #include "server/broker/serve.hpp"
 #include "server/broker/share/share_call.hpp"
 #include "server/broker/share/share_service.hpp"
-#include "core/wire/protocol/share_fetch_request.hpp"
-#include "core/wire/protocol/share_fetch_response.hpp"
 
 namespace moldau::broker {
 namespace {

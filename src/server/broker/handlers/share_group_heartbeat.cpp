@@ -1,12 +1,12 @@
 #include <algorithm>
 
+#include "core/wire/protocol/share_group_heartbeat_request.hpp"
+#include "core/wire/protocol/share_group_heartbeat_response.hpp"
 #include "server/broker/access/authorize.hpp"
 #include "server/broker/group_call.hpp"
 #include "server/broker/handlers.hpp"
 #include "server/broker/share/share_service.hpp"
 #include "server/broker/share/state_calls.hpp"
-#include "core/wire/protocol/share_group_heartbeat_request.hpp"
-#include "core/wire/protocol/share_group_heartbeat_response.hpp"
 
 namespace moldau::broker {
 namespace {

@@ -2,11 +2,6 @@
 #include <algorithm>
 #include <vector>
 
-#include "server/broker/access/authorize.hpp"
-#include "server/broker/handlers.hpp"
-#include "server/broker/serve.hpp"
-#include "server/broker/share/leader_backlogs.hpp"
-#include "server/broker/share/state_calls.hpp"
 #include "core/bytes/endian.hpp"
 #include "core/wire/protocol/delete_share_group_state_request.hpp"
 #include "core/wire/protocol/delete_share_group_state_response.hpp"
@@ -18,6 +13,11 @@
 #include "core/wire/protocol/read_share_group_state_summary_response.hpp"
 #include "core/wire/protocol/write_share_group_state_request.hpp"
 #include "core/wire/protocol/write_share_group_state_response.hpp"
+#include "server/broker/access/authorize.hpp"
+#include "server/broker/handlers.hpp"
+#include "server/broker/serve.hpp"
+#include "server/broker/share/leader_backlogs.hpp"
+#include "server/broker/share/state_calls.hpp"
 
 namespace moldau::broker {
 namespace {

@@ -1,11 +1,11 @@
 #include <algorithm>
 #include <vector>
 
+#include "core/wire/protocol/streams_group_describe_request.hpp"
+#include "core/wire/protocol/streams_group_describe_response.hpp"
 #include "server/broker/access/authorize.hpp"
 #include "server/broker/group_call.hpp"
 #include "server/broker/handlers.hpp"
-#include "core/wire/protocol/streams_group_describe_request.hpp"
-#include "core/wire/protocol/streams_group_describe_response.hpp"
 
 namespace moldau::broker {
 namespace {

@@ -3,14 +3,14 @@
 #include <algorithm>
 #include <vector>
 
-#include "server/broker/access/authorize.hpp"
-#include "server/broker/forwarding.hpp"
-#include "server/broker/group_call.hpp"
-#include "server/broker/handlers.hpp"
 #include "core/wire/protocol/create_topics_request.hpp"
 #include "core/wire/protocol/create_topics_response.hpp"
 #include "core/wire/protocol/streams_group_heartbeat_request.hpp"
 #include "core/wire/protocol/streams_group_heartbeat_response.hpp"
+#include "server/broker/access/authorize.hpp"
+#include "server/broker/forwarding.hpp"
+#include "server/broker/group_call.hpp"
+#include "server/broker/handlers.hpp"
 
 namespace moldau::broker {
 namespace {

@@ -1,12 +1,12 @@
 #include <vector>
 
+#include "core/wire/protocol/txn_offset_commit_request.hpp"
+#include "core/wire/protocol/txn_offset_commit_response.hpp"
 #include "server/broker/access/authorize.hpp"
 #include "server/broker/auditing/offset_changes.hpp"
 #include "server/broker/group_call.hpp"
 #include "server/broker/handlers.hpp"
 #include "server/broker/transactions/transaction_service.hpp"
-#include "core/wire/protocol/txn_offset_commit_request.hpp"
-#include "core/wire/protocol/txn_offset_commit_response.hpp"
 
 namespace moldau::broker {
 namespace {

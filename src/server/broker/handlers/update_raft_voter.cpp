@@ -1,10 +1,10 @@
+#include "core/wire/protocol/update_raft_voter_request.hpp"
+#include "core/wire/protocol/update_raft_voter_response.hpp"
 #include "server/broker/control_plane.hpp"
 #include "server/broker/handlers.hpp"
 #include "server/broker/serve.hpp"
 #include "server/broker/shard.hpp"
 #include "server/broker/wiring/metadata_service.hpp"
-#include "core/wire/protocol/update_raft_voter_request.hpp"
-#include "core/wire/protocol/update_raft_voter_response.hpp"
 
 namespace moldau::broker {
 namespace {

@@ -4,16 +4,16 @@
 #include <string>
 #include <string_view>
 
+#include "core/wire/protocol/alter_user_scram_credentials_request.hpp"
+#include "core/wire/protocol/alter_user_scram_credentials_response.hpp"
+#include "core/wire/protocol/describe_user_scram_credentials_request.hpp"
+#include "core/wire/protocol/describe_user_scram_credentials_response.hpp"
 #include "server/broker/authentication/scram_lockout.hpp"
 #include "server/broker/controller_call.hpp"
 #include "server/broker/forwarding.hpp"
 #include "server/broker/handlers.hpp"
 #include "server/metadata/image.hpp"
 #include "server/metadata/scram.hpp"
-#include "core/wire/protocol/alter_user_scram_credentials_request.hpp"
-#include "core/wire/protocol/alter_user_scram_credentials_response.hpp"
-#include "core/wire/protocol/describe_user_scram_credentials_request.hpp"
-#include "core/wire/protocol/describe_user_scram_credentials_response.hpp"
 
 namespace moldau::broker {
 namespace {

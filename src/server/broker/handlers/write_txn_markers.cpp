@@ -1,13 +1,13 @@
 #include <algorithm>
 #include <vector>
 
+#include "core/bytes/endian.hpp"
+#include "core/wire/protocol/write_txn_markers_request.hpp"
+#include "core/wire/protocol/write_txn_markers_response.hpp"
 #include "server/broker/access/authorize.hpp"
 #include "server/broker/handlers.hpp"
 #include "server/broker/serve.hpp"
 #include "server/broker/transactions/marker_writer.hpp"
-#include "core/bytes/endian.hpp"
-#include "core/wire/protocol/write_txn_markers_request.hpp"
-#include "core/wire/protocol/write_txn_markers_response.hpp"
 
 namespace moldau::broker {
 namespace {

@@ -7,11 +7,11 @@
 #include <variant>
 #include <vector>
 
+#include "core/wire/record_batch.hpp"
+#include "core/wire/record_search.hpp"
 #include "server/broker/shard.hpp"
 #include "server/metadata/remote_log.hpp"
 #include "server/replica/partition.hpp"
-#include "core/wire/record_batch.hpp"
-#include "core/wire/record_search.hpp"
 
 namespace moldau::broker {
 namespace {

@@ -4,10 +4,10 @@
 #include <unordered_map>
 #include <vector>
 
-#include "moldau/core/ids.hpp"
-#include "moldau/core/topic_partition.hpp"
 #include "core/rt/task.hpp"
 #include "core/rt/world.hpp"
+#include "moldau/core/ids.hpp"
+#include "moldau/core/topic_partition.hpp"
 
 namespace moldau::replica {
 class partition;

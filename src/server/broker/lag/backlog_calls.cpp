@@ -6,13 +6,13 @@
 #include <map>
 #include <vector>
 
+#include "core/bytes/endian.hpp"
+#include "core/wire/protocol/list_offsets_request.hpp"
+#include "core/wire/protocol/list_offsets_response.hpp"
 #include "server/broker/node_services.hpp"
 #include "server/broker/partition_calls.hpp"
 #include "server/broker/wiring/broker_link.hpp"
 #include "server/broker/wiring/group_service.hpp"
-#include "core/bytes/endian.hpp"
-#include "core/wire/protocol/list_offsets_request.hpp"
-#include "core/wire/protocol/list_offsets_response.hpp"
 
 namespace moldau::broker {
 namespace {

@@ -6,8 +6,8 @@
 #include <span>
 #include <string>
 
-#include "server/broker/lag/backlog.hpp"
 #include "moldau/core/bytes.hpp"
+#include "server/broker/lag/backlog.hpp"
 
 /// Asks the leaders of partitions for backlogs. Other brokers are asked with ListOffsets.
 namespace moldau::broker {

@@ -8,6 +8,8 @@
 #include <set>
 #include <utility>
 
+#include "core/wire/protocol/consumer_protocol_assignment.hpp"
+#include "core/wire/reader.hpp"
 #include "server/broker/control_plane.hpp"
 #include "server/broker/lag/backlog_calls.hpp"
 #include "server/broker/shard.hpp"
@@ -16,8 +18,6 @@
 #include "server/broker/wiring/broker_link.hpp"
 #include "server/broker/wiring/group_service.hpp"
 #include "server/coord/streams/streams_response.hpp"
-#include "core/wire/protocol/consumer_protocol_assignment.hpp"
-#include "core/wire/reader.hpp"
 
 namespace moldau::broker {
 namespace {

@@ -9,9 +9,9 @@
 #include <string_view>
 #include <vector>
 
-#include "server/broker/lag/backlog.hpp"
 #include "core/rt/spawn.hpp"
 #include "core/wire/node_report.hpp"
+#include "server/broker/lag/backlog.hpp"
 
 namespace moldau::broker {
 

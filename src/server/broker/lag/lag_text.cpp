@@ -6,9 +6,9 @@
 #include <iterator>
 #include <string_view>
 
-#include "server/broker/sampling.hpp"
 #include "core/values/percent_encoding.hpp"
 #include "moldau/connect/utf8.hpp"
+#include "server/broker/sampling.hpp"
 
 namespace moldau::broker {
 namespace {
@@ -35,7 +35,7 @@ class series_family {
 
 /// Prometheus would refuse the whole page for a name that isn't UTF-8.
 std::string label_text(std::string_view name) {
-  if (!connect::is_utf8(name)) return data::percent_encode(name);
+  if (!connect::is_utf8(name)) return values::percent_encode(name);
   std::string out;
   for (const char one : name) {
     if (one == '\\' || one == '"' || one == '\n') out += '\\';

@@ -7,6 +7,10 @@
 #include <utility>
 
 #include "core/base/assert.hpp"
+#include "core/wire/protocol/broker_heartbeat_request.hpp"
+#include "core/wire/protocol/broker_heartbeat_response.hpp"
+#include "core/wire/protocol/broker_registration_request.hpp"
+#include "core/wire/protocol/broker_registration_response.hpp"
 #include "server/broker/authentication/node_security.hpp"
 #include "server/broker/authentication/scram_lockout.hpp"
 #include "server/broker/directories/directory_health.hpp"
@@ -23,10 +27,6 @@
 #include "server/broker/wiring/incarnation_file.hpp"
 #include "server/broker/wiring/metadata_service.hpp"
 #include "server/broker/wiring/random_uuid.hpp"
-#include "core/wire/protocol/broker_heartbeat_request.hpp"
-#include "core/wire/protocol/broker_heartbeat_response.hpp"
-#include "core/wire/protocol/broker_registration_request.hpp"
-#include "core/wire/protocol/broker_registration_response.hpp"
 
 namespace moldau::broker {
 namespace {

@@ -8,13 +8,13 @@
 #include <string>
 #include <vector>
 
-#include "server/broker/cluster_view.hpp"
-#include "server/broker/replication/replica_reports.hpp"
-#include "server/metadata/replica_report.hpp"
-#include "moldau/core/result.hpp"
 #include "core/rt/event.hpp"
 #include "core/rt/task.hpp"
 #include "core/rt/world.hpp"
+#include "moldau/core/result.hpp"
+#include "server/broker/cluster_view.hpp"
+#include "server/broker/replication/replica_reports.hpp"
+#include "server/metadata/replica_report.hpp"
 
 namespace moldau::wire::protocol {
 struct broker_registration_request;

@@ -3,6 +3,8 @@
 #include <chrono>
 #include <utility>
 
+#include "core/wire/protocol/controller_registration_request.hpp"
+#include "core/wire/protocol/controller_registration_response.hpp"
 #include "server/broker/authentication/node_security.hpp"
 #include "server/broker/control_plane.hpp"
 #include "server/broker/lifecycle.hpp"
@@ -10,8 +12,6 @@
 #include "server/broker/publishing/metadata_publisher.hpp"
 #include "server/broker/wiring/controller_channel.hpp"
 #include "server/broker/wiring/metadata_service.hpp"
-#include "core/wire/protocol/controller_registration_request.hpp"
-#include "core/wire/protocol/controller_registration_response.hpp"
 
 namespace moldau::broker {
 namespace {

@@ -1,8 +1,8 @@
 #pragma once
 
+#include "core/rt/task.hpp"
 #include "moldau/core/ids.hpp"
 #include "moldau/core/result.hpp"
-#include "core/rt/task.hpp"
 
 namespace moldau::broker {
 

@@ -2,8 +2,8 @@
 
 #include <chrono>
 
-#include "moldau/core/result.hpp"
 #include "core/rt/task.hpp"
+#include "moldau/core/result.hpp"
 
 namespace moldau::broker {
 

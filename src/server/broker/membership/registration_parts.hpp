@@ -3,8 +3,8 @@
 #include <utility>
 #include <vector>
 
-#include "server/broker/advertised_listener.hpp"
 #include "core/config/broker_config.hpp"
+#include "server/broker/advertised_listener.hpp"
 #include "server/metadata/format.hpp"
 #include "server/metadata/remote_log.hpp"
 #include "server/metadata/topic_checks.hpp"

@@ -1,7 +1,7 @@
 #include "server/broker/publishing/log_configs.hpp"
 
-#include "server/broker/wiring/directories.hpp"
 #include "core/config/topic_config.hpp"
+#include "server/broker/wiring/directories.hpp"
 #include "server/storage/log.hpp"
 
 namespace moldau::broker {

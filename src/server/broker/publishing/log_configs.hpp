@@ -2,10 +2,10 @@
 
 #include <string>
 
-#include "server/broker/cluster_view.hpp"
-#include "moldau/core/topic_partition.hpp"
 #include "core/rt/task.hpp"
 #include "core/rt/world.hpp"
+#include "moldau/core/topic_partition.hpp"
+#include "server/broker/cluster_view.hpp"
 #include "server/storage/log_manager.hpp"
 #include "server/storage/log_options.hpp"
 

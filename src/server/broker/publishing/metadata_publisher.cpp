@@ -10,6 +10,10 @@
 #include <vector>
 
 #include "core/base/assert.hpp"
+#include "core/config/access.hpp"
+#include "core/config/mirror_marker.hpp"
+#include "core/config/topic_config.hpp"
+#include "core/config/topic_origin.hpp"
 #include "server/broker/access/authorizer.hpp"
 #include "server/broker/access/client_quotas.hpp"
 #include "server/broker/lifecycle.hpp"
@@ -20,10 +24,6 @@
 #include "server/broker/replication/throttle.hpp"
 #include "server/broker/shard.hpp"
 #include "server/broker/wiring/metadata_service.hpp"
-#include "core/config/access.hpp"
-#include "core/config/mirror_marker.hpp"
-#include "core/config/topic_config.hpp"
-#include "core/config/topic_origin.hpp"
 #include "server/metadata/changes.hpp"
 #include "server/metadata/loader.hpp"
 #include "server/metadata/remote_log.hpp"

@@ -5,11 +5,11 @@
 #include <functional>
 #include <memory>
 
-#include "server/broker/cluster_view.hpp"
-#include "moldau/core/ids.hpp"
-#include "moldau/core/result.hpp"
 #include "core/rt/task.hpp"
 #include "core/rt/world.hpp"
+#include "moldau/core/ids.hpp"
+#include "moldau/core/result.hpp"
+#include "server/broker/cluster_view.hpp"
 
 namespace moldau::metadata {
 struct image_changes;

@@ -5,11 +5,11 @@
 #include <string>
 #include <vector>
 
-#include "server/broker/quorum/applied_metadata.hpp"
-#include "moldau/core/ids.hpp"
 #include "core/rt/spawn.hpp"
 #include "core/rt/task.hpp"
 #include "core/rt/world.hpp"
+#include "moldau/core/ids.hpp"
+#include "server/broker/quorum/applied_metadata.hpp"
 #include "server/storage/offset_gate.hpp"
 
 namespace moldau::metadata {

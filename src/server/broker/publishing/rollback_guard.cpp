@@ -11,13 +11,16 @@
 #include <utility>
 #include <vector>
 
+#include "core/bytes/endian.hpp"
+#include "core/wire/producer_id_floor.hpp"
+#include "core/wire/protocol/allocate_producer_ids_request.hpp"
+#include "core/wire/protocol/allocate_producer_ids_response.hpp"
 #include "server/broker/lifecycle.hpp"
 #include "server/broker/membership/broker_membership.hpp"
 #include "server/broker/node_services.hpp"
 #include "server/broker/publishing/metadata_recorder.hpp"
 #include "server/broker/wiring/controller_channel.hpp"
 #include "server/broker/wiring/producer_id_range.hpp"
-#include "core/bytes/endian.hpp"
 #include "server/metadata/image.hpp"
 #include "server/metadata/partition_change.hpp"
 #include "server/metadata/replica_report.hpp"
@@ -25,9 +28,6 @@
 #include "server/storage/log.hpp"
 #include "server/storage/log_manager.hpp"
 #include "server/storage/log_recovery.hpp"
-#include "core/wire/producer_id_floor.hpp"
-#include "core/wire/protocol/allocate_producer_ids_request.hpp"
-#include "core/wire/protocol/allocate_producer_ids_response.hpp"
 
 namespace moldau::broker {
 namespace {

@@ -3,12 +3,12 @@
 #include <string>
 #include <vector>
 
+#include "core/rt/task.hpp"
+#include "core/rt/world.hpp"
+#include "moldau/core/result.hpp"
 #include "server/broker/cluster_view.hpp"
 #include "server/broker/wiring/producer_ids.hpp"
 #include "server/metadata/replica_report.hpp"
-#include "moldau/core/result.hpp"
-#include "core/rt/task.hpp"
-#include "core/rt/world.hpp"
 
 namespace moldau::storage {
 class log_manager;

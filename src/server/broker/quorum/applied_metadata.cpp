@@ -6,8 +6,8 @@
 
 #include "core/base/assert.hpp"
 #include "core/bytes/crc32c.hpp"
-#include "moldau/core/bytes.hpp"
 #include "core/rt/file.hpp"
+#include "moldau/core/bytes.hpp"
 #include "server/storage/checked_numbers.hpp"
 
 namespace moldau::broker {

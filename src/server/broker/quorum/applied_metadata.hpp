@@ -8,11 +8,11 @@
 #include <string_view>
 #include <vector>
 
-#include "moldau/core/ids.hpp"
-#include "moldau/core/result.hpp"
 #include "core/rt/host_disks.hpp"
 #include "core/rt/task.hpp"
 #include "core/rt/world.hpp"
+#include "moldau/core/ids.hpp"
+#include "moldau/core/result.hpp"
 #include "server/storage/async_mutex.hpp"
 
 namespace moldau::broker {

@@ -4,9 +4,9 @@
 #include <cstddef>
 #include <cstdint>
 
-#include "server/metadata/records.hpp"
 #include "core/wire/metadata/register_controller_record.hpp"
 #include "core/wire/reader.hpp"
+#include "server/metadata/records.hpp"
 
 namespace moldau::broker {
 namespace {

@@ -7,10 +7,10 @@
 #include <optional>
 #include <utility>
 
-#include "server/broker/wiring/connection_factory.hpp"
 #include "core/peer/connection.hpp"
 #include "core/wire/protocol/describe_cluster_request.hpp"
 #include "core/wire/protocol/describe_cluster_response.hpp"
+#include "server/broker/wiring/connection_factory.hpp"
 
 namespace moldau::broker {
 namespace {

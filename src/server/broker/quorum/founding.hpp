@@ -6,11 +6,11 @@
 #include <vector>
 
 #include "core/config/broker_config.hpp"
-#include "moldau/core/result.hpp"
-#include "server/raft/voters.hpp"
 #include "core/rt/task.hpp"
 #include "core/rt/transport.hpp"
 #include "core/rt/world.hpp"
+#include "moldau/core/result.hpp"
+#include "server/raft/voters.hpp"
 
 namespace moldau::broker {
 

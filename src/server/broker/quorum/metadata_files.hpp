@@ -7,13 +7,13 @@
 #include <string_view>
 #include <vector>
 
+#include "core/rt/task.hpp"
+#include "core/rt/world.hpp"
 #include "moldau/core/bytes.hpp"
 #include "moldau/core/ids.hpp"
 #include "moldau/core/result.hpp"
 #include "server/raft/quorum_state.hpp"
 #include "server/raft/snapshot.hpp"
-#include "core/rt/task.hpp"
-#include "core/rt/world.hpp"
 
 namespace moldau::broker {
 

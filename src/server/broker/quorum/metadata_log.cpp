@@ -8,11 +8,11 @@
 #include <sstream>
 
 #include "core/base/topic_name.hpp"
+#include "core/wire/record_batch.hpp"
 #include "server/broker/wiring/metadata_service.hpp"
 #include "server/broker/wiring/random_uuid.hpp"
 #include "server/broker/wiring/read_log.hpp"
 #include "server/metadata/stored_features.hpp"
-#include "core/wire/record_batch.hpp"
 
 namespace moldau::broker {
 namespace {

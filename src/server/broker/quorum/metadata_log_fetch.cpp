@@ -4,16 +4,16 @@
 #include <algorithm>
 
 #include "core/base/topic_name.hpp"
-#include "server/broker/quorum/founding.hpp"
-#include "server/broker/quorum/metadata_log.hpp"
-#include "server/broker/wiring/metadata_service.hpp"
-#include "server/broker/wiring/read_log.hpp"
 #include "core/values/backoff.hpp"
 #include "core/wire/protocol/fetch_request.hpp"
 #include "core/wire/protocol/fetch_response.hpp"
 #include "core/wire/protocol/fetch_snapshot_request.hpp"
 #include "core/wire/protocol/fetch_snapshot_response.hpp"
 #include "core/wire/record_batch.hpp"
+#include "server/broker/quorum/founding.hpp"
+#include "server/broker/quorum/metadata_log.hpp"
+#include "server/broker/wiring/metadata_service.hpp"
+#include "server/broker/wiring/read_log.hpp"
 
 namespace moldau::broker {
 namespace {
@@ -107,7 +107,7 @@ rt::task<void> metadata_log::fetch_loop() {
     }
     // Not woken by the log's other news, which are many.
     co_await pause(again_ms);
-    again_ms = data::backoff_ms(again_ms, 1, fetch_again_ms_max);
+    again_ms = values::backoff_ms(again_ms, 1, fetch_again_ms_max);
   }
 }
 

@@ -11,13 +11,13 @@
 #include <utility>
 
 #include "core/base/topic_name.hpp"
+#include "core/wire/protocol/fetch_request.hpp"
+#include "core/wire/protocol/fetch_response.hpp"
+#include "core/wire/record_batch.hpp"
 #include "server/broker/quorum/metadata_log.hpp"
 #include "server/broker/wiring/metadata_service.hpp"
 #include "server/broker/wiring/read_log.hpp"
 #include "server/storage/checked_numbers.hpp"
-#include "core/wire/protocol/fetch_request.hpp"
-#include "core/wire/protocol/fetch_response.hpp"
-#include "core/wire/record_batch.hpp"
 
 namespace moldau::broker {
 namespace {

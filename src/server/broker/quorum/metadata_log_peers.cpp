@@ -4,10 +4,10 @@
 
 #include <algorithm>
 
-#include "server/broker/quorum/metadata_log.hpp"
-#include "server/raft/wire_messages.hpp"
 #include "core/wire/protocol/update_raft_voter_request.hpp"
 #include "core/wire/protocol/update_raft_voter_response.hpp"
+#include "server/broker/quorum/metadata_log.hpp"
+#include "server/raft/wire_messages.hpp"
 
 namespace moldau::broker {
 

@@ -5,14 +5,14 @@
 #include <chrono>
 
 #include "core/base/topic_name.hpp"
-#include "server/broker/quorum/founding.hpp"
-#include "server/broker/quorum/metadata_log.hpp"
 #include "core/wire/protocol/add_raft_voter_request.hpp"
 #include "core/wire/protocol/add_raft_voter_response.hpp"
 #include "core/wire/protocol/describe_quorum_request.hpp"
 #include "core/wire/protocol/describe_quorum_response.hpp"
 #include "core/wire/protocol/remove_raft_voter_request.hpp"
 #include "core/wire/protocol/remove_raft_voter_response.hpp"
+#include "server/broker/quorum/founding.hpp"
+#include "server/broker/quorum/metadata_log.hpp"
 
 namespace moldau::broker {
 namespace {

@@ -3,10 +3,10 @@
 #include <optional>
 #include <string_view>
 
-#include "server/broker/wiring/metadata_service.hpp"
-#include "moldau/core/ids.hpp"
-#include "server/raft/fetch_position.hpp"
 #include "core/wire/arena.hpp"
+#include "moldau/core/ids.hpp"
+#include "server/broker/wiring/metadata_service.hpp"
+#include "server/raft/fetch_position.hpp"
 
 namespace moldau::broker {
 

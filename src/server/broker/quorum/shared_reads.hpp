@@ -5,10 +5,10 @@
 #include <memory>
 #include <tuple>
 
-#include "moldau/core/ids.hpp"
-#include "moldau/core/result.hpp"
 #include "core/rt/task.hpp"
 #include "core/rt/world.hpp"
+#include "moldau/core/ids.hpp"
+#include "moldau/core/result.hpp"
 #include "server/storage/log.hpp"
 
 namespace moldau::broker {

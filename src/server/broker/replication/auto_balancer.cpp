@@ -8,12 +8,6 @@
 #include <string_view>
 #include <utility>
 
-#include "server/balance/throttles.hpp"
-#include "server/broker/control_plane.hpp"
-#include "server/broker/replication/replica_monitor.hpp"
-#include "server/broker/wiring/metadata_service.hpp"
-#include "server/metadata/reassignment.hpp"
-#include "server/metadata/resource_config.hpp"
 #include "core/wire/arena.hpp"
 #include "core/wire/directory_status.hpp"
 #include "core/wire/protocol/alter_partition_reassignments_request.hpp"
@@ -24,6 +18,12 @@
 #include "core/wire/protocol/elect_leaders_response.hpp"
 #include "core/wire/protocol/incremental_alter_configs_request.hpp"
 #include "core/wire/protocol/incremental_alter_configs_response.hpp"
+#include "server/balance/throttles.hpp"
+#include "server/broker/control_plane.hpp"
+#include "server/broker/replication/replica_monitor.hpp"
+#include "server/broker/wiring/metadata_service.hpp"
+#include "server/metadata/reassignment.hpp"
+#include "server/metadata/resource_config.hpp"
 
 namespace moldau::broker {
 namespace {

@@ -7,13 +7,13 @@
 #include <string>
 #include <vector>
 
-#include "server/balance/plan.hpp"
-#include "server/broker/wiring/broker_link.hpp"
-#include "server/metadata/image.hpp"
-#include "moldau/core/ids.hpp"
 #include "core/rt/spawn.hpp"
 #include "core/rt/task.hpp"
 #include "core/rt/world.hpp"
+#include "moldau/core/ids.hpp"
+#include "server/balance/plan.hpp"
+#include "server/broker/wiring/broker_link.hpp"
+#include "server/metadata/image.hpp"
 
 namespace moldau::broker {
 

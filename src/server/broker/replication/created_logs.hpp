@@ -5,12 +5,12 @@
 #include <string>
 #include <vector>
 
-#include "moldau/core/ids.hpp"
-#include "moldau/core/result.hpp"
-#include "moldau/core/topic_partition.hpp"
 #include "core/rt/event.hpp"
 #include "core/rt/task.hpp"
 #include "core/rt/world.hpp"
+#include "moldau/core/ids.hpp"
+#include "moldau/core/result.hpp"
+#include "moldau/core/topic_partition.hpp"
 #include "server/storage/log_manager.hpp"
 
 namespace moldau::broker {

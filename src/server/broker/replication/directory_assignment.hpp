@@ -5,14 +5,14 @@
 #include <utility>
 #include <vector>
 
-#include "server/metadata/changes.hpp"
-#include "server/metadata/image.hpp"
+#include "core/wire/protocol/assign_replicas_to_dirs_request.hpp"
+#include "core/wire/protocol/assign_replicas_to_dirs_response.hpp"
 #include "moldau/core/errc.hpp"
 #include "moldau/core/ids.hpp"
 #include "moldau/core/topic_partition.hpp"
+#include "server/metadata/changes.hpp"
+#include "server/metadata/image.hpp"
 #include "server/storage/log_manager.hpp"
-#include "core/wire/protocol/assign_replicas_to_dirs_request.hpp"
-#include "core/wire/protocol/assign_replicas_to_dirs_response.hpp"
 
 namespace moldau::broker {
 

@@ -6,13 +6,13 @@
 #include <string>
 #include <string_view>
 
-#include "moldau/core/errc.hpp"
-#include "moldau/core/result.hpp"
-#include "moldau/core/topic_partition.hpp"
 #include "core/rt/event.hpp"
 #include "core/rt/spawn.hpp"
 #include "core/rt/task.hpp"
 #include "core/rt/world.hpp"
+#include "moldau/core/errc.hpp"
+#include "moldau/core/result.hpp"
+#include "moldau/core/topic_partition.hpp"
 
 namespace moldau::broker {
 

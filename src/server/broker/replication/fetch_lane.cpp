@@ -6,8 +6,12 @@
 #include <chrono>
 #include <utility>
 
-#include "server/balance/plan.hpp"
 #include "core/base/assert.hpp"
+#include "core/config/memory_plan.hpp"
+#include "core/values/backoff.hpp"
+#include "core/wire/protocol/list_offsets_request.hpp"
+#include "core/wire/protocol/list_offsets_response.hpp"
+#include "server/balance/plan.hpp"
 #include "server/broker/flush_rule.hpp"
 #include "server/broker/node_services.hpp"
 #include "server/broker/remote_storage.hpp"
@@ -17,11 +21,7 @@
 #include "server/broker/wiring/broker_link.hpp"
 #include "server/broker/wiring/disk_monitor.hpp"
 #include "server/broker/wiring/disk_watchdog.hpp"
-#include "core/config/memory_plan.hpp"
-#include "core/values/backoff.hpp"
 #include "server/metadata/remote_log.hpp"
-#include "core/wire/protocol/list_offsets_request.hpp"
-#include "core/wire/protocol/list_offsets_response.hpp"
 
 namespace moldau::broker {
 namespace {
@@ -178,7 +178,7 @@ rt::task<void> fetch_lane::back_off(const error& why) {
               why.message.empty() ? std::string(name(why.code)) : why.message);
   }
   const std::int64_t most = std::max(shard_.config().int32("replica.fetch.backoff.ms"), 1);
-  backoff_ms_ = data::next_backoff_ms(backoff_ms_, first_rest_ms, most);
+  backoff_ms_ = values::next_backoff_ms(backoff_ms_, first_rest_ms, most);
   co_await sleep_until(world_.now() + std::chrono::milliseconds(backoff_ms_));
 }
 
@@ -610,7 +610,7 @@ void fetch_lane::note_outcome(followed& one, const replica::follower_position& a
 
 void fetch_lane::rest(followed& one) {
   const std::int64_t most = std::max(shard_.config().int32("replica.fetch.backoff.ms"), 1);
-  one.rest_ms = data::next_backoff_ms(one.rest_ms, first_rest_ms, most);
+  one.rest_ms = values::next_backoff_ms(one.rest_ms, first_rest_ms, most);
   one.rests_until = world_.now() + std::chrono::milliseconds(one.rest_ms);
 }
 

@@ -9,13 +9,6 @@
 #include <vector>
 
 #include "core/base/metrics.hpp"
-#include "server/broker/fetch_ahead.hpp"
-#include "server/broker/pool_allocator.hpp"
-#include "server/broker/replication/sync_reporter.hpp"
-#include "server/broker/wiring/lazy_connection.hpp"
-#include "moldau/core/ids.hpp"
-#include "moldau/core/topic_partition.hpp"
-#include "server/replica/partition.hpp"
 #include "core/rt/callback_list.hpp"
 #include "core/rt/event.hpp"
 #include "core/rt/spawn.hpp"
@@ -23,6 +16,13 @@
 #include "core/rt/world.hpp"
 #include "core/wire/protocol/fetch_request.hpp"
 #include "core/wire/protocol/fetch_response.hpp"
+#include "moldau/core/ids.hpp"
+#include "moldau/core/topic_partition.hpp"
+#include "server/broker/fetch_ahead.hpp"
+#include "server/broker/pool_allocator.hpp"
+#include "server/broker/replication/sync_reporter.hpp"
+#include "server/broker/wiring/lazy_connection.hpp"
+#include "server/replica/partition.hpp"
 
 namespace moldau::broker {
 

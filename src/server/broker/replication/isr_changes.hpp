@@ -4,15 +4,15 @@
 #include <functional>
 #include <map>
 
-#include "server/broker/wiring/controller_channel.hpp"
-#include "moldau/core/ids.hpp"
-#include "moldau/core/topic_partition.hpp"
-#include "server/replica/leadership.hpp"
 #include "core/rt/spawn.hpp"
 #include "core/rt/task.hpp"
 #include "core/rt/world.hpp"
 #include "core/wire/protocol/alter_partition_request.hpp"
 #include "core/wire/protocol/alter_partition_response.hpp"
+#include "moldau/core/ids.hpp"
+#include "moldau/core/topic_partition.hpp"
+#include "server/broker/wiring/controller_channel.hpp"
+#include "server/replica/leadership.hpp"
 
 namespace moldau::broker {
 

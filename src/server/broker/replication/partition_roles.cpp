@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "core/base/assert.hpp"
+#include "core/rt/spawn.hpp"
 #include "server/broker/lifecycle.hpp"
 #include "server/broker/node_services.hpp"
 #include "server/broker/publishing/log_configs.hpp"
@@ -16,7 +17,6 @@
 #include "server/broker/wiring/controller_channel.hpp"
 #include "server/metadata/partition_change.hpp"
 #include "server/replica/partition.hpp"
-#include "core/rt/spawn.hpp"
 #include "server/storage/log.hpp"
 
 namespace moldau::broker {

@@ -10,17 +10,17 @@
 #include <utility>
 #include <vector>
 
+#include "core/rt/event.hpp"
+#include "core/rt/task.hpp"
+#include "core/rt/world.hpp"
+#include "moldau/core/result.hpp"
+#include "moldau/core/topic_partition.hpp"
 #include "server/broker/cluster_view.hpp"
 #include "server/broker/replication/created_logs.hpp"
 #include "server/broker/replication/isr_changes.hpp"
 #include "server/broker/replication/replica_tasks.hpp"
 #include "server/metadata/changes.hpp"
 #include "server/metadata/image.hpp"
-#include "moldau/core/result.hpp"
-#include "moldau/core/topic_partition.hpp"
-#include "core/rt/event.hpp"
-#include "core/rt/task.hpp"
-#include "core/rt/world.hpp"
 #include "server/storage/async_mutex.hpp"
 #include "server/storage/log_manager.hpp"
 

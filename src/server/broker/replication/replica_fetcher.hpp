@@ -5,12 +5,12 @@
 #include <memory>
 #include <utility>
 
-#include "server/broker/replication/fetch_lane.hpp"
-#include "server/broker/replication/sync_reporter.hpp"
+#include "core/rt/task.hpp"
 #include "moldau/core/ids.hpp"
 #include "moldau/core/topic_partition.hpp"
+#include "server/broker/replication/fetch_lane.hpp"
+#include "server/broker/replication/sync_reporter.hpp"
 #include "server/replica/partition.hpp"
-#include "core/rt/task.hpp"
 
 namespace moldau::broker {
 

@@ -8,10 +8,10 @@
 #include <vector>
 
 #include "core/base/metrics.hpp"
-#include "server/metadata/replica_report.hpp"
-#include "moldau/core/topic_partition.hpp"
-#include "server/replica/partition.hpp"
 #include "core/rt/world.hpp"
+#include "moldau/core/topic_partition.hpp"
+#include "server/metadata/replica_report.hpp"
+#include "server/replica/partition.hpp"
 
 namespace moldau::broker {
 

@@ -4,10 +4,10 @@
 #include <optional>
 #include <vector>
 
-#include "server/metadata/image.hpp"
-#include "server/metadata/replica_report.hpp"
 #include "core/rt/task.hpp"
 #include "core/rt/world.hpp"
+#include "server/metadata/image.hpp"
+#include "server/metadata/replica_report.hpp"
 
 namespace moldau::broker {
 

@@ -3,10 +3,10 @@
 #include <functional>
 #include <map>
 
-#include "moldau/core/topic_partition.hpp"
 #include "core/rt/spawn.hpp"
 #include "core/rt/task.hpp"
 #include "core/rt/world.hpp"
+#include "moldau/core/topic_partition.hpp"
 #include "server/storage/async_mutex.hpp"
 
 namespace moldau::broker {

@@ -8,8 +8,8 @@
 #include <string>
 #include <vector>
 
-#include "moldau/core/topic_partition.hpp"
 #include "core/rt/task.hpp"
+#include "moldau/core/topic_partition.hpp"
 
 namespace moldau::broker {
 

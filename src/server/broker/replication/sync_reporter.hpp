@@ -4,13 +4,13 @@
 #include <optional>
 #include <vector>
 
-#include "server/broker/fetch_ahead.hpp"
-#include "server/broker/wiring/lazy_connection.hpp"
 #include "core/peer/connection.hpp"
 #include "core/rt/callback_list.hpp"
 #include "core/rt/spawn.hpp"
 #include "core/rt/task.hpp"
 #include "core/rt/world.hpp"
+#include "server/broker/fetch_ahead.hpp"
+#include "server/broker/wiring/lazy_connection.hpp"
 
 namespace moldau::broker {
 

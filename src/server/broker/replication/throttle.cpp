@@ -6,9 +6,9 @@
 #include <string_view>
 #include <variant>
 
-#include "server/balance/throttles.hpp"
 #include "core/config/definition.hpp"
 #include "core/config/value.hpp"
+#include "server/balance/throttles.hpp"
 
 namespace moldau::broker {
 namespace {

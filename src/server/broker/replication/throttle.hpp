@@ -4,9 +4,9 @@
 #include <cstdint>
 #include <limits>
 
-#include "server/metadata/image.hpp"
-#include "moldau/core/ids.hpp"
 #include "core/rt/world.hpp"
+#include "moldau/core/ids.hpp"
+#include "server/metadata/image.hpp"
 
 namespace moldau::broker {
 

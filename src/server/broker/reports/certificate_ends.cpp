@@ -5,10 +5,10 @@
 #include <algorithm>
 #include <set>
 
+#include "core/security/tls/certificate.hpp"
 #include "server/broker/authentication/node_security.hpp"
 #include "server/broker/authentication/secure_listener.hpp"
 #include "server/broker/control_plane.hpp"
-#include "core/security/tls/certificate.hpp"
 
 namespace moldau::broker {
 namespace {

@@ -13,6 +13,11 @@
 #include <vector>
 
 #include "core/base/release.hpp"
+#include "core/config/access.hpp"
+#include "core/config/listener_security.hpp"
+#include "core/config/text.hpp"
+#include "core/wire/protocol/describe_cluster_request.hpp"
+#include "core/wire/protocol/describe_cluster_response.hpp"
 #include "server/broker/access/authorize.hpp"
 #include "server/broker/authentication/listener_settings.hpp"
 #include "server/broker/authentication/node_security.hpp"
@@ -25,11 +30,6 @@
 #include "server/broker/wiring/connection_factory.hpp"
 #include "server/broker/wiring/disk_monitor.hpp"
 #include "server/broker/wiring/group_service.hpp"
-#include "core/config/access.hpp"
-#include "core/config/listener_security.hpp"
-#include "core/config/text.hpp"
-#include "core/wire/protocol/describe_cluster_request.hpp"
-#include "core/wire/protocol/describe_cluster_response.hpp"
 
 namespace moldau::broker {
 namespace {

@@ -3,9 +3,9 @@
 #include <optional>
 #include <string_view>
 
-#include "server/broker/cluster_view.hpp"
 #include "core/rt/task.hpp"
 #include "core/wire/node_report.hpp"
+#include "server/broker/cluster_view.hpp"
 
 namespace moldau::broker {
 

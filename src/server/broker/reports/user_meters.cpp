@@ -3,13 +3,13 @@
 #include <algorithm>
 #include <chrono>
 
+#include "core/values/percent_encoding.hpp"
+#include "core/wire/protocol/api_keys.hpp"
+#include "moldau/connect/utf8.hpp"
 #include "server/broker/access/throttle.hpp"
 #include "server/broker/node_services.hpp"
 #include "server/broker/request.hpp"
 #include "server/broker/shard.hpp"
-#include "core/values/percent_encoding.hpp"
-#include "moldau/connect/utf8.hpp"
-#include "core/wire/protocol/api_keys.hpp"
 
 namespace moldau::broker {
 namespace {
@@ -87,7 +87,7 @@ std::vector<std::shared_ptr<const user_meter>> user_meters::all() const {
 std::string user_label(std::string_view principal) {
   constexpr std::size_t name_bytes_max = 256;
   const std::string_view name = principal.substr(principal.find(':') + 1, name_bytes_max);
-  return connect::is_utf8(name) ? std::string(name) : data::percent_encode(name);
+  return connect::is_utf8(name) ? std::string(name) : values::percent_encode(name);
 }
 
 void count_for_user(shard& at, request& what, user_measure measure, std::uint64_t amount) {

@@ -12,8 +12,8 @@
 #include <vector>
 
 #include "core/base/metrics.hpp"
-#include "server/broker/reports/byte_rate.hpp"
 #include "core/rt/world.hpp"
+#include "server/broker/reports/byte_rate.hpp"
 
 namespace moldau::broker {
 

@@ -3,13 +3,13 @@
 #include <algorithm>
 #include <variant>
 
+#include "core/wire/record_batch.hpp"
 #include "server/broker/remote_storage.hpp"
 #include "server/broker/shard.hpp"
 #include "server/broker/wiring/paced_read.hpp"
 #include "server/broker/wiring/read_log.hpp"
 #include "server/broker/wiring/stall_guard.hpp"
 #include "server/replica/partition.hpp"
-#include "core/wire/record_batch.hpp"
 
 namespace moldau::broker {
 namespace {

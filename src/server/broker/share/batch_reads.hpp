@@ -5,10 +5,10 @@
 #include <span>
 #include <vector>
 
-#include "moldau/core/bytes.hpp"
-#include "moldau/core/result.hpp"
 #include "core/rt/task.hpp"
 #include "core/rt/world.hpp"
+#include "moldau/core/bytes.hpp"
+#include "moldau/core/result.hpp"
 #include "server/storage/log.hpp"
 
 namespace moldau::replica {

@@ -5,6 +5,11 @@
 #include <algorithm>
 #include <chrono>
 
+#include "core/config/text.hpp"
+#include "core/wire/job_checksum.hpp"
+#include "core/wire/protocol/produce_request.hpp"
+#include "core/wire/protocol/produce_response.hpp"
+#include "core/wire/record_reader.hpp"
 #include "server/broker/auto_create.hpp"
 #include "server/broker/node_services.hpp"
 #include "server/broker/shard.hpp"
@@ -14,12 +19,7 @@
 #include "server/broker/transactions/transaction_calls.hpp"
 #include "server/broker/wiring/broker_link.hpp"
 #include "server/broker/wiring/disk_monitor.hpp"
-#include "core/config/text.hpp"
 #include "server/metadata/resource_config.hpp"
-#include "core/wire/job_checksum.hpp"
-#include "core/wire/protocol/produce_request.hpp"
-#include "core/wire/protocol/produce_response.hpp"
-#include "core/wire/record_reader.hpp"
 
 namespace moldau::broker {
 namespace {

@@ -2,8 +2,8 @@
 
 #include <cstddef>
 
-#include "server/broker/share/record_window.hpp"
 #include "core/rt/task.hpp"
+#include "server/broker/share/record_window.hpp"
 
 namespace moldau::broker {
 

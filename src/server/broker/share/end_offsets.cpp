@@ -1,11 +1,11 @@
 #include "server/broker/share/end_offsets.hpp"
 
+#include "core/wire/protocol/list_offsets_request.hpp"
+#include "core/wire/protocol/list_offsets_response.hpp"
 #include "server/broker/node_services.hpp"
 #include "server/broker/partition_calls.hpp"
 #include "server/broker/share/share_service.hpp"
 #include "server/broker/wiring/broker_link.hpp"
-#include "core/wire/protocol/list_offsets_request.hpp"
-#include "core/wire/protocol/list_offsets_response.hpp"
 
 namespace moldau::broker {
 

@@ -3,8 +3,8 @@
 #include <map>
 #include <set>
 
-#include "moldau/core/topic_partition.hpp"
 #include "core/rt/task.hpp"
+#include "moldau/core/topic_partition.hpp"
 
 namespace moldau::broker {
 

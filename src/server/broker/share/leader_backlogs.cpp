@@ -6,15 +6,15 @@
 #include <map>
 #include <vector>
 
+#include "core/rt/spawn.hpp"
+#include "core/wire/protocol/read_share_group_state_summary_request.hpp"
+#include "core/wire/protocol/read_share_group_state_summary_response.hpp"
 #include "server/broker/lag/backlog_calls.hpp"
 #include "server/broker/node_services.hpp"
 #include "server/broker/shard.hpp"
 #include "server/broker/share/share_partition.hpp"
 #include "server/broker/share/share_service.hpp"
 #include "server/broker/wiring/broker_link.hpp"
-#include "core/rt/spawn.hpp"
-#include "core/wire/protocol/read_share_group_state_summary_request.hpp"
-#include "core/wire/protocol/read_share_group_state_summary_response.hpp"
 
 namespace moldau::broker {
 namespace {

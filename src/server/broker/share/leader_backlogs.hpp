@@ -3,9 +3,9 @@
 #include <optional>
 #include <span>
 
-#include "server/coord/share/share_state.hpp"
 #include "core/rt/task.hpp"
 #include "core/wire/share_backlog.hpp"
+#include "server/coord/share/share_state.hpp"
 
 /// Asks the leaders of partitions for share groups' unfinished records. The stored state alone doesn't tell which
 /// offsets are transaction markers, have been deleted, or are locked.

@@ -70,7 +70,7 @@ bool record_window::is_throttled(const run& one) const {
 }
 
 std::int64_t record_window::backoff_deadline_ms(std::int16_t delivery_count, std::int64_t now_ms) const {
-  const std::int64_t delay_ms = data::backoff_ms(settings_.backoff_ms, delivery_count - 1, settings_.backoff_max_ms);
+  const std::int64_t delay_ms = values::backoff_ms(settings_.backoff_ms, delivery_count - 1, settings_.backoff_max_ms);
   return delay_ms == 0 ? 0 : now_ms + delay_ms;
 }
 

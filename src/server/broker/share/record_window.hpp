@@ -7,9 +7,9 @@
 #include <utility>
 #include <vector>
 
+#include "moldau/core/result.hpp"
 #include "server/coord/share/share_settings.hpp"
 #include "server/coord/share/share_state.hpp"
-#include "moldau/core/result.hpp"
 
 namespace moldau::broker {
 

@@ -6,10 +6,10 @@
 #include <algorithm>
 #include <chrono>
 
+#include "core/wire/record_batch.hpp"
 #include "server/broker/shard.hpp"
 #include "server/broker/share/batch_reads.hpp"
 #include "server/broker/share/share_service.hpp"
-#include "core/wire/record_batch.hpp"
 
 namespace moldau::broker {
 namespace {

@@ -8,13 +8,13 @@
 #include <string>
 #include <vector>
 
+#include "core/rt/callback_list.hpp"
+#include "core/rt/event.hpp"
+#include "core/wire/share_backlog.hpp"
 #include "server/broker/cluster_view.hpp"
 #include "server/broker/share/record_window.hpp"
 #include "server/replica/partition.hpp"
-#include "core/rt/callback_list.hpp"
-#include "core/rt/event.hpp"
 #include "server/storage/async_mutex.hpp"
-#include "core/wire/share_backlog.hpp"
 
 namespace moldau::broker {
 

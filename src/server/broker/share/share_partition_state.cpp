@@ -4,13 +4,13 @@
 #include <algorithm>
 #include <chrono>
 
+#include "core/values/backoff.hpp"
 #include "server/broker/remote_storage.hpp"
 #include "server/broker/shard.hpp"
 #include "server/broker/share/dead_letters.hpp"
 #include "server/broker/share/share_partition.hpp"
 #include "server/broker/share/share_service.hpp"
 #include "server/broker/share/state_calls.hpp"
-#include "core/values/backoff.hpp"
 
 namespace moldau::broker {
 namespace {
@@ -44,7 +44,7 @@ class share_partition::retry {
                             of_.key_.id.partition.value(), task_, why);
     }
     co_await of_.shard_.world().sleep_for(std::chrono::milliseconds(delay_ms_));
-    delay_ms_ = data::backoff_ms(delay_ms_, 1, share_backoff_max_ms);
+    delay_ms_ = values::backoff_ms(delay_ms_, 1, share_backoff_max_ms);
     co_return !of_.is_closed_;
   }
   /// Call after a success, and at the end.

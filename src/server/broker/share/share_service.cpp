@@ -4,13 +4,13 @@
 
 #include <algorithm>
 
+#include "core/wire/protocol/read_share_group_state_summary_request.hpp"
+#include "core/wire/protocol/read_share_group_state_summary_response.hpp"
 #include "server/broker/node_services.hpp"
 #include "server/broker/shard.hpp"
 #include "server/broker/share/share_partition.hpp"
 #include "server/broker/wiring/broker_link.hpp"
 #include "server/metadata/image.hpp"
-#include "core/wire/protocol/read_share_group_state_summary_request.hpp"
-#include "core/wire/protocol/read_share_group_state_summary_response.hpp"
 
 namespace moldau::broker {
 

@@ -11,8 +11,8 @@
 #include <utility>
 #include <vector>
 
-#include "server/broker/share/record_window.hpp"
 #include "moldau/core/topic_partition.hpp"
+#include "server/broker/share/record_window.hpp"
 
 namespace moldau::broker {
 

@@ -3,13 +3,6 @@
 #include <array>
 #include <chrono>
 
-#include "server/broker/access/authorize.hpp"
-#include "server/broker/auto_create.hpp"
-#include "server/broker/group_call.hpp"
-#include "server/broker/node_services.hpp"
-#include "server/broker/share/share_service.hpp"
-#include "server/broker/transactions/transaction_calls.hpp"
-#include "server/broker/wiring/broker_link.hpp"
 #include "core/bytes/endian.hpp"
 #include "core/wire/protocol/delete_share_group_state_request.hpp"
 #include "core/wire/protocol/delete_share_group_state_response.hpp"
@@ -21,6 +14,13 @@
 #include "core/wire/protocol/read_share_group_state_summary_response.hpp"
 #include "core/wire/protocol/write_share_group_state_request.hpp"
 #include "core/wire/protocol/write_share_group_state_response.hpp"
+#include "server/broker/access/authorize.hpp"
+#include "server/broker/auto_create.hpp"
+#include "server/broker/group_call.hpp"
+#include "server/broker/node_services.hpp"
+#include "server/broker/share/share_service.hpp"
+#include "server/broker/transactions/transaction_calls.hpp"
+#include "server/broker/wiring/broker_link.hpp"
 
 namespace moldau::broker {
 namespace {

@@ -6,10 +6,10 @@
 #include <string_view>
 #include <vector>
 
+#include "core/rt/task.hpp"
+#include "moldau/core/result.hpp"
 #include "server/coord/share/share_api.hpp"
 #include "server/coord/share/share_state.hpp"
-#include "moldau/core/result.hpp"
-#include "core/rt/task.hpp"
 
 namespace moldau::broker {
 

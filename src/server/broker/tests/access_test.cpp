@@ -6,10 +6,6 @@
 #include <string>
 #include <utility>
 
-#include "server/broker/fetch_ahead.hpp"
-#include "server/broker/tests/broker_fixture.hpp"
-#include "server/broker/tests/quorum_cluster.hpp"
-#include "server/metadata/acls.hpp"
 #include "core/wire/protocol/alter_client_quotas_request.hpp"
 #include "core/wire/protocol/alter_client_quotas_response.hpp"
 #include "core/wire/protocol/create_acls_request.hpp"
@@ -20,6 +16,10 @@
 #include "core/wire/protocol/fetch_response.hpp"
 #include "core/wire/protocol/metadata_request.hpp"
 #include "core/wire/protocol/metadata_response.hpp"
+#include "server/broker/fetch_ahead.hpp"
+#include "server/broker/tests/broker_fixture.hpp"
+#include "server/broker/tests/quorum_cluster.hpp"
+#include "server/metadata/acls.hpp"
 
 namespace moldau::broker {
 namespace {

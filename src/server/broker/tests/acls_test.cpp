@@ -1,6 +1,5 @@
 #include <gtest/gtest.h>
 
-#include "server/broker/tests/broker_fixture.hpp"
 #include "core/wire/protocol/create_acls_request.hpp"
 #include "core/wire/protocol/create_acls_response.hpp"
 #include "core/wire/protocol/delete_acls_request.hpp"
@@ -9,6 +8,7 @@
 #include "core/wire/protocol/describe_acls_response.hpp"
 #include "core/wire/protocol/describe_client_quotas_request.hpp"
 #include "core/wire/protocol/describe_client_quotas_response.hpp"
+#include "server/broker/tests/broker_fixture.hpp"
 
 namespace moldau::broker {
 namespace {

@@ -10,8 +10,6 @@
 #include <sstream>
 #include <string>
 
-#include "server/broker/admin_port.hpp"
-#include "server/broker/tests/broker_fixture.hpp"
 #include "core/wire/protocol/delete_topics_request.hpp"
 #include "core/wire/protocol/delete_topics_response.hpp"
 #include "core/wire/protocol/fetch_request.hpp"
@@ -20,6 +18,8 @@
 #include "core/wire/protocol/find_coordinator_response.hpp"
 #include "core/wire/protocol/offset_commit_request.hpp"
 #include "core/wire/protocol/offset_commit_response.hpp"
+#include "server/broker/admin_port.hpp"
+#include "server/broker/tests/broker_fixture.hpp"
 
 namespace moldau::broker {
 namespace {

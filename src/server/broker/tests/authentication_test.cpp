@@ -8,16 +8,11 @@
 #include <string>
 #include <vector>
 
-#include "server/broker/authentication/principal_mapper.hpp"
-#include "server/broker/connection.hpp"
-#include "server/broker/tests/broker_fixture.hpp"
 #include "core/bytes/endian.hpp"
-#include "server/metadata/image.hpp"
 #include "core/security/sasl/client.hpp"
 #include "core/security/sasl/scram_keys.hpp"
 #include "core/security/tests/token_samples.hpp"
 #include "core/security/tls/connection.hpp"
-#include "testing/certificates/certificates.hpp"
 #include "core/wire/protocol/alter_configs_request.hpp"
 #include "core/wire/protocol/alter_configs_response.hpp"
 #include "core/wire/protocol/alter_user_scram_credentials_request.hpp"
@@ -34,6 +29,11 @@
 #include "core/wire/protocol/sasl_authenticate_response.hpp"
 #include "core/wire/protocol/sasl_handshake_request.hpp"
 #include "core/wire/protocol/sasl_handshake_response.hpp"
+#include "server/broker/authentication/principal_mapper.hpp"
+#include "server/broker/connection.hpp"
+#include "server/broker/tests/broker_fixture.hpp"
+#include "server/metadata/image.hpp"
+#include "testing/certificates/certificates.hpp"
 
 namespace moldau::broker::testing {
 namespace {

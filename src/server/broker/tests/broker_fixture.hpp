@@ -13,12 +13,12 @@
 #include <utility>
 #include <vector>
 
+#include "core/wire/protocol/produce_request.hpp"
+#include "core/wire/protocol/produce_response.hpp"
 #include "server/broker/node.hpp"
 #include "server/broker/shard.hpp"
 #include "server/broker/tests/test_client.hpp"
 #include "testing/sim/simulator.hpp"
-#include "core/wire/protocol/produce_request.hpp"
-#include "core/wire/protocol/produce_response.hpp"
 
 namespace moldau::broker::testing {
 

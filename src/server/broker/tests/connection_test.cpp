@@ -11,12 +11,12 @@
 #include <utility>
 #include <vector>
 
-#include "server/broker/serve.hpp"
-#include "server/broker/tests/test_client.hpp"
-#include "testing/sim/simulator.hpp"
 #include "core/wire/protocol/fetch_request.hpp"
 #include "core/wire/protocol/metadata_request.hpp"
 #include "core/wire/protocol/produce_request.hpp"
+#include "server/broker/serve.hpp"
+#include "server/broker/tests/test_client.hpp"
+#include "testing/sim/simulator.hpp"
 
 namespace moldau::broker {
 namespace {

@@ -1,7 +1,5 @@
 #include <gtest/gtest.h>
 
-#include "server/broker/tests/broker_fixture.hpp"
-#include "server/metadata/format.hpp"
 #include "core/wire/protocol/allocate_producer_ids_request.hpp"
 #include "core/wire/protocol/allocate_producer_ids_response.hpp"
 #include "core/wire/protocol/alter_partition_request.hpp"
@@ -26,6 +24,8 @@
 #include "core/wire/protocol/metadata_response.hpp"
 #include "core/wire/protocol/unregister_broker_request.hpp"
 #include "core/wire/protocol/unregister_broker_response.hpp"
+#include "server/broker/tests/broker_fixture.hpp"
+#include "server/metadata/format.hpp"
 
 namespace moldau::broker {
 namespace {

@@ -8,17 +8,17 @@
 #include <utility>
 #include <vector>
 
+#include "core/wire/directory_status.hpp"
+#include "core/wire/protocol/delete_topics_request.hpp"
+#include "core/wire/protocol/delete_topics_response.hpp"
+#include "core/wire/protocol/describe_log_dirs_request.hpp"
+#include "core/wire/protocol/describe_log_dirs_response.hpp"
 #include "server/broker/replication/directory_assignment.hpp"
 #include "server/broker/tests/broker_fixture.hpp"
 #include "server/broker/wiring/connection_factory.hpp"
 #include "server/broker/wiring/directories.hpp"
 #include "server/storage/file_names.hpp"
 #include "server/storage/log_manager.hpp"
-#include "core/wire/directory_status.hpp"
-#include "core/wire/protocol/delete_topics_request.hpp"
-#include "core/wire/protocol/delete_topics_response.hpp"
-#include "core/wire/protocol/describe_log_dirs_request.hpp"
-#include "core/wire/protocol/describe_log_dirs_response.hpp"
 
 namespace moldau::broker {
 namespace {

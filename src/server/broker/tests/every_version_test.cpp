@@ -5,8 +5,6 @@
 #include <set>
 #include <string>
 
-#include "server/broker/dispatch.hpp"
-#include "server/broker/tests/broker_fixture.hpp"
 #include "core/wire/protocol/add_offsets_to_txn_request.hpp"
 #include "core/wire/protocol/add_offsets_to_txn_response.hpp"
 #include "core/wire/protocol/add_partitions_to_txn_request.hpp"
@@ -181,6 +179,8 @@
 #include "core/wire/protocol/write_share_group_state_response.hpp"
 #include "core/wire/protocol/write_txn_markers_request.hpp"
 #include "core/wire/protocol/write_txn_markers_response.hpp"
+#include "server/broker/dispatch.hpp"
+#include "server/broker/tests/broker_fixture.hpp"
 
 namespace moldau::broker {
 namespace {

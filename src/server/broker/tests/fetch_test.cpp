@@ -8,14 +8,14 @@
 #include <utility>
 #include <vector>
 
-#include "server/broker/tests/broker_fixture.hpp"
-#include "server/replica/partition.hpp"
-#include "server/storage/log.hpp"
 #include "core/wire/protocol/delete_topics_request.hpp"
 #include "core/wire/protocol/delete_topics_response.hpp"
 #include "core/wire/protocol/fetch_request.hpp"
 #include "core/wire/protocol/fetch_response.hpp"
 #include "core/wire/record_control.hpp"
+#include "server/broker/tests/broker_fixture.hpp"
+#include "server/replica/partition.hpp"
+#include "server/storage/log.hpp"
 
 namespace moldau::broker {
 namespace {

@@ -4,10 +4,10 @@
 #include <chrono>
 #include <string_view>
 
-#include "server/broker/directories/directory_health.hpp"
-#include "server/broker/tests/broker_fixture.hpp"
 #include "core/wire/protocol/list_offsets_request.hpp"
 #include "core/wire/protocol/list_offsets_response.hpp"
+#include "server/broker/directories/directory_health.hpp"
+#include "server/broker/tests/broker_fixture.hpp"
 
 namespace moldau::broker {
 namespace {

@@ -6,10 +6,6 @@
 #include <string_view>
 #include <vector>
 
-#include "server/broker/tests/broker_fixture.hpp"
-#include "server/broker/wiring/group_service.hpp"
-#include "server/coord/record.hpp"
-#include "server/replica/partition.hpp"
 #include "core/wire/batch_builder.hpp"
 #include "core/wire/coordinator/offset_commit_key.hpp"
 #include "core/wire/protocol/delete_groups_request.hpp"
@@ -33,6 +29,10 @@
 #include "core/wire/protocol/sync_group_request.hpp"
 #include "core/wire/protocol/sync_group_response.hpp"
 #include "core/wire/writer.hpp"
+#include "server/broker/tests/broker_fixture.hpp"
+#include "server/broker/wiring/group_service.hpp"
+#include "server/coord/record.hpp"
+#include "server/replica/partition.hpp"
 
 namespace moldau::broker {
 namespace {

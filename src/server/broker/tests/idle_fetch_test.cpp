@@ -5,7 +5,6 @@
 #include <optional>
 #include <string>
 
-#include "server/broker/tests/broker_fixture.hpp"
 #include "core/wire/protocol/create_acls_request.hpp"
 #include "core/wire/protocol/create_acls_response.hpp"
 #include "core/wire/protocol/delete_records_request.hpp"
@@ -14,6 +13,7 @@
 #include "core/wire/protocol/delete_topics_response.hpp"
 #include "core/wire/protocol/fetch_request.hpp"
 #include "core/wire/protocol/fetch_response.hpp"
+#include "server/broker/tests/broker_fixture.hpp"
 
 namespace moldau::broker {
 namespace {

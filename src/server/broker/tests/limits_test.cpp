@@ -8,14 +8,6 @@
 #include <utility>
 #include <vector>
 
-#include "server/broker/response_room.hpp"
-#include "server/broker/tests/broker_fixture.hpp"
-#include "server/broker/wiring/metadata_service.hpp"
-#include "server/metadata/records.hpp"
-#include "server/replica/partition.hpp"
-#include "server/storage/log.hpp"
-#include "server/storage/log_manager.hpp"
-#include "server/storage/log_options.hpp"
 #include "core/wire/metadata/client_quota_record.hpp"
 #include "core/wire/protocol/describe_configs_request.hpp"
 #include "core/wire/protocol/describe_configs_response.hpp"
@@ -31,6 +23,14 @@
 #include "core/wire/protocol/join_group_response.hpp"
 #include "core/wire/protocol/metadata_request.hpp"
 #include "core/wire/protocol/metadata_response.hpp"
+#include "server/broker/response_room.hpp"
+#include "server/broker/tests/broker_fixture.hpp"
+#include "server/broker/wiring/metadata_service.hpp"
+#include "server/metadata/records.hpp"
+#include "server/replica/partition.hpp"
+#include "server/storage/log.hpp"
+#include "server/storage/log_manager.hpp"
+#include "server/storage/log_options.hpp"
 
 namespace moldau::broker {
 namespace {

@@ -4,7 +4,6 @@
 #include <string>
 #include <string_view>
 
-#include "server/broker/tests/broker_fixture.hpp"
 #include "core/wire/protocol/alter_configs_request.hpp"
 #include "core/wire/protocol/alter_configs_response.hpp"
 #include "core/wire/protocol/create_partitions_request.hpp"
@@ -29,6 +28,7 @@
 #include "core/wire/protocol/offset_commit_response.hpp"
 #include "core/wire/protocol/update_features_request.hpp"
 #include "core/wire/protocol/update_features_response.hpp"
+#include "server/broker/tests/broker_fixture.hpp"
 
 namespace moldau::broker {
 namespace {

@@ -6,13 +6,13 @@
 #include <string>
 #include <vector>
 
-#include "server/broker/tests/broker_fixture.hpp"
-#include "server/raft/snapshot.hpp"
 #include "core/wire/protocol/fetch_request.hpp"
 #include "core/wire/protocol/fetch_response.hpp"
 #include "core/wire/protocol/fetch_snapshot_request.hpp"
 #include "core/wire/protocol/fetch_snapshot_response.hpp"
 #include "core/wire/record_batch.hpp"
+#include "server/broker/tests/broker_fixture.hpp"
+#include "server/raft/snapshot.hpp"
 
 namespace moldau::broker {
 namespace {

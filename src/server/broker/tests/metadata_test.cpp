@@ -8,8 +8,6 @@
 #include <string>
 #include <vector>
 
-#include "server/broker/dispatch.hpp"
-#include "server/broker/tests/broker_fixture.hpp"
 #include "core/wire/protocol/api_versions_request.hpp"
 #include "core/wire/protocol/api_versions_response.hpp"
 #include "core/wire/protocol/broker_heartbeat_request.hpp"
@@ -27,6 +25,8 @@
 #include "core/wire/protocol/list_config_resources_response.hpp"
 #include "core/wire/protocol/metadata_request.hpp"
 #include "core/wire/protocol/metadata_response.hpp"
+#include "server/broker/dispatch.hpp"
+#include "server/broker/tests/broker_fixture.hpp"
 
 namespace moldau::broker {
 namespace {

@@ -6,10 +6,7 @@
 #include <memory>
 #include <string>
 
-#include "server/broker/tests/broker_fixture.hpp"
-#include "server/broker/tests/test_client.hpp"
 #include "core/config/broker_config.hpp"
-#include "testing/sim/simulator.hpp"
 #include "core/wire/protocol/create_topics_request.hpp"
 #include "core/wire/protocol/create_topics_response.hpp"
 #include "core/wire/protocol/fetch_request.hpp"
@@ -19,6 +16,9 @@
 #include "core/wire/protocol/produce_request.hpp"
 #include "core/wire/protocol/produce_response.hpp"
 #include "core/wire/record_reader.hpp"
+#include "server/broker/tests/broker_fixture.hpp"
+#include "server/broker/tests/test_client.hpp"
+#include "testing/sim/simulator.hpp"
 
 namespace moldau::broker {
 namespace {

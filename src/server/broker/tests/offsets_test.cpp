@@ -2,13 +2,13 @@
 
 #include <string>
 
-#include "server/broker/tests/broker_fixture.hpp"
 #include "core/wire/protocol/delete_records_request.hpp"
 #include "core/wire/protocol/delete_records_response.hpp"
 #include "core/wire/protocol/list_offsets_request.hpp"
 #include "core/wire/protocol/list_offsets_response.hpp"
 #include "core/wire/protocol/offset_for_leader_epoch_request.hpp"
 #include "core/wire/protocol/offset_for_leader_epoch_response.hpp"
+#include "server/broker/tests/broker_fixture.hpp"
 
 namespace moldau::broker {
 namespace {

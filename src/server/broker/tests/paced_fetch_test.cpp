@@ -7,14 +7,14 @@
 #include <string>
 #include <vector>
 
-#include "server/broker/tests/broker_fixture.hpp"
-#include "server/broker/topic_view.hpp"
-#include "server/replica/partition.hpp"
-#include "server/storage/tests/slow_syncs.hpp"
 #include "core/wire/protocol/delete_topics_request.hpp"
 #include "core/wire/protocol/delete_topics_response.hpp"
 #include "core/wire/protocol/fetch_request.hpp"
 #include "core/wire/protocol/fetch_response.hpp"
+#include "server/broker/tests/broker_fixture.hpp"
+#include "server/broker/topic_view.hpp"
+#include "server/replica/partition.hpp"
+#include "server/storage/tests/slow_syncs.hpp"
 
 namespace moldau::broker {
 namespace {

@@ -3,12 +3,12 @@
 
 #include <string>
 
-#include "server/broker/tests/broker_fixture.hpp"
 #include "core/wire/batch_builder.hpp"
 #include "core/wire/protocol/find_coordinator_request.hpp"
 #include "core/wire/protocol/find_coordinator_response.hpp"
 #include "core/wire/protocol/init_producer_id_request.hpp"
 #include "core/wire/protocol/init_producer_id_response.hpp"
+#include "server/broker/tests/broker_fixture.hpp"
 
 namespace moldau::broker {
 namespace {

@@ -17,13 +17,13 @@
 #include <utility>
 #include <vector>
 
+#include "core/config/broker_config.hpp"
+#include "core/wire/protocol/create_topics_request.hpp"
+#include "core/wire/protocol/create_topics_response.hpp"
 #include "server/broker/node.hpp"
 #include "server/broker/tests/test_client.hpp"
 #include "server/broker/wiring/metadata_service.hpp"
-#include "core/config/broker_config.hpp"
 #include "testing/sim/simulator.hpp"
-#include "core/wire/protocol/create_topics_request.hpp"
-#include "core/wire/protocol/create_topics_response.hpp"
 
 namespace moldau::broker::testing {
 

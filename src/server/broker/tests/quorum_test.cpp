@@ -7,7 +7,6 @@
 #include <cstdlib>
 #include <string>
 
-#include "server/broker/tests/quorum_cluster.hpp"
 #include "core/wire/protocol/add_raft_voter_request.hpp"
 #include "core/wire/protocol/add_raft_voter_response.hpp"
 #include "core/wire/protocol/metadata_request.hpp"
@@ -16,6 +15,7 @@
 #include "core/wire/protocol/remove_raft_voter_response.hpp"
 #include "core/wire/protocol/update_features_request.hpp"
 #include "core/wire/protocol/update_features_response.hpp"
+#include "server/broker/tests/quorum_cluster.hpp"
 
 namespace moldau::broker {
 namespace {

@@ -11,9 +11,6 @@
 #include <string>
 #include <vector>
 
-#include "server/broker/tests/broker_fixture.hpp"
-#include "server/broker/tests/quorum_cluster.hpp"
-#include "testing/certificates/certificates.hpp"
 #include "core/wire/protocol/alter_client_quotas_request.hpp"
 #include "core/wire/protocol/alter_client_quotas_response.hpp"
 #include "core/wire/protocol/create_partitions_request.hpp"
@@ -32,6 +29,9 @@
 #include "core/wire/protocol/sasl_authenticate_response.hpp"
 #include "core/wire/protocol/sasl_handshake_request.hpp"
 #include "core/wire/protocol/sasl_handshake_response.hpp"
+#include "server/broker/tests/broker_fixture.hpp"
+#include "server/broker/tests/quorum_cluster.hpp"
+#include "testing/certificates/certificates.hpp"
 
 namespace moldau::broker {
 namespace {

@@ -7,10 +7,10 @@
 #include <string>
 #include <string_view>
 
-#include "server/broker/tests/broker_fixture.hpp"
 #include "core/bytes/endian.hpp"
 #include "core/wire/protocol/describe_delegation_token_request.hpp"
 #include "core/wire/protocol/describe_delegation_token_response.hpp"
+#include "server/broker/tests/broker_fixture.hpp"
 
 namespace moldau::broker {
 namespace {

@@ -4,9 +4,6 @@
 #include <cstddef>
 #include <vector>
 
-#include "server/broker/shard.hpp"
-#include "server/broker/tests/quorum_cluster.hpp"
-#include "server/storage/file_names.hpp"
 #include "core/wire/protocol/alter_partition_reassignments_request.hpp"
 #include "core/wire/protocol/alter_partition_reassignments_response.hpp"
 #include "core/wire/protocol/delete_records_request.hpp"
@@ -15,6 +12,9 @@
 #include "core/wire/protocol/incremental_alter_configs_response.hpp"
 #include "core/wire/protocol/produce_request.hpp"
 #include "core/wire/protocol/produce_response.hpp"
+#include "server/broker/shard.hpp"
+#include "server/broker/tests/quorum_cluster.hpp"
+#include "server/storage/file_names.hpp"
 
 namespace moldau::broker {
 namespace {

@@ -6,10 +6,6 @@
 #include <optional>
 #include <string>
 
-#include "server/broker/fetch_ahead.hpp"
-#include "server/broker/tests/broker_fixture.hpp"
-#include "server/metadata/format.hpp"
-#include "server/replica/partition.hpp"
 #include "core/wire/protocol/broker_heartbeat_request.hpp"
 #include "core/wire/protocol/broker_heartbeat_response.hpp"
 #include "core/wire/protocol/broker_registration_request.hpp"
@@ -18,6 +14,10 @@
 #include "core/wire/protocol/create_topics_response.hpp"
 #include "core/wire/protocol/fetch_request.hpp"
 #include "core/wire/protocol/fetch_response.hpp"
+#include "server/broker/fetch_ahead.hpp"
+#include "server/broker/tests/broker_fixture.hpp"
+#include "server/metadata/format.hpp"
+#include "server/replica/partition.hpp"
 
 namespace moldau::broker {
 namespace {

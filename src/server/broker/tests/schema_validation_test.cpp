@@ -10,13 +10,13 @@
 #include <string>
 #include <vector>
 
-#include "server/broker/schema_validator.hpp"
-#include "server/broker/tests/broker_fixture.hpp"
 #include "core/bytes/endian.hpp"
-#include "server/metadata/format.hpp"
 #include "core/wire/batch_builder.hpp"
 #include "core/wire/protocol/broker_registration_request.hpp"
 #include "core/wire/protocol/broker_registration_response.hpp"
+#include "server/broker/schema_validator.hpp"
+#include "server/broker/tests/broker_fixture.hpp"
+#include "server/metadata/format.hpp"
 
 namespace moldau::broker {
 namespace {

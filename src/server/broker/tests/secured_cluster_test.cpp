@@ -6,17 +6,17 @@
 #include <string>
 #include <string_view>
 
-#include "server/broker/tests/broker_fixture.hpp"
-#include "server/broker/tests/quorum_cluster.hpp"
-#include "server/metadata/image.hpp"
 #include "core/security/sasl/scram_keys.hpp"
-#include "testing/certificates/certificates.hpp"
 #include "core/wire/protocol/alter_configs_request.hpp"
 #include "core/wire/protocol/alter_configs_response.hpp"
 #include "core/wire/protocol/alter_user_scram_credentials_request.hpp"
 #include "core/wire/protocol/alter_user_scram_credentials_response.hpp"
 #include "core/wire/protocol/create_topics_request.hpp"
 #include "core/wire/protocol/create_topics_response.hpp"
+#include "server/broker/tests/broker_fixture.hpp"
+#include "server/broker/tests/quorum_cluster.hpp"
+#include "server/metadata/image.hpp"
+#include "testing/certificates/certificates.hpp"
 
 namespace moldau::broker::testing {
 namespace {

@@ -11,11 +11,7 @@
 #include <string>
 #include <vector>
 
-#include "server/broker/node.hpp"
-#include "server/broker/tests/test_client.hpp"
-#include "server/broker/wiring/metadata_service.hpp"
 #include "core/config/broker_config.hpp"
-#include "testing/sim/simulator.hpp"
 #include "core/wire/protocol/allocate_producer_ids_request.hpp"
 #include "core/wire/protocol/allocate_producer_ids_response.hpp"
 #include "core/wire/protocol/create_topics_request.hpp"
@@ -24,6 +20,10 @@
 #include "core/wire/protocol/describe_quorum_response.hpp"
 #include "core/wire/protocol/offset_commit_request.hpp"
 #include "core/wire/protocol/offset_commit_response.hpp"
+#include "server/broker/node.hpp"
+#include "server/broker/tests/test_client.hpp"
+#include "server/broker/wiring/metadata_service.hpp"
+#include "testing/sim/simulator.hpp"
 
 namespace moldau::broker {
 namespace {

@@ -4,8 +4,6 @@
 #include <algorithm>
 #include <array>
 
-#include "server/broker/tests/broker_fixture.hpp"
-#include "server/metadata/image.hpp"
 #include "core/wire/batch_builder.hpp"
 #include "core/wire/protocol/add_partitions_to_txn_request.hpp"
 #include "core/wire/protocol/add_partitions_to_txn_response.hpp"
@@ -38,6 +36,8 @@
 #include "core/wire/protocol/share_group_heartbeat_request.hpp"
 #include "core/wire/protocol/share_group_heartbeat_response.hpp"
 #include "core/wire/record_reader.hpp"
+#include "server/broker/tests/broker_fixture.hpp"
+#include "server/metadata/image.hpp"
 
 namespace moldau::broker {
 namespace {

@@ -6,8 +6,8 @@
 #include <cstdint>
 #include <string>
 
-#include "server/broker/tests/broker_fixture.hpp"
 #include "core/bytes/endian.hpp"
+#include "server/broker/tests/broker_fixture.hpp"
 
 namespace moldau::broker {
 namespace {

@@ -6,12 +6,6 @@
 #include <list>
 #include <random>
 
-#include "server/broker/tests/broker_fixture.hpp"
-#include "server/broker/tests/quorum_cluster.hpp"
-#include "server/broker/wiring/group_service.hpp"
-#include "server/coord/tests/streams_thread.hpp"
-#include "server/metadata/acls.hpp"
-#include "server/metadata/image.hpp"
 #include "core/wire/protocol/create_acls_request.hpp"
 #include "core/wire/protocol/create_acls_response.hpp"
 #include "core/wire/protocol/find_coordinator_request.hpp"
@@ -19,6 +13,12 @@
 #include "core/wire/protocol/streams_group_describe_request.hpp"
 #include "core/wire/protocol/streams_group_describe_response.hpp"
 #include "core/wire/protocol/streams_group_heartbeat_response.hpp"
+#include "server/broker/tests/broker_fixture.hpp"
+#include "server/broker/tests/quorum_cluster.hpp"
+#include "server/broker/wiring/group_service.hpp"
+#include "server/coord/tests/streams_thread.hpp"
+#include "server/metadata/acls.hpp"
+#include "server/metadata/image.hpp"
 
 namespace moldau::broker {
 namespace {

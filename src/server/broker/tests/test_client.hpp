@@ -6,14 +6,14 @@
 #include <string_view>
 #include <utility>
 
-#include "moldau/core/bytes.hpp"
-#include "moldau/core/result.hpp"
 #include "core/rt/task.hpp"
 #include "core/rt/transport.hpp"
 #include "core/rt/world.hpp"
 #include "core/wire/protocol/api_keys.hpp"
 #include "core/wire/reader.hpp"
 #include "core/wire/writer.hpp"
+#include "moldau/core/bytes.hpp"
+#include "moldau/core/result.hpp"
 
 namespace moldau::broker::testing {
 

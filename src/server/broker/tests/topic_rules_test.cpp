@@ -5,8 +5,6 @@
 #include <string>
 #include <vector>
 
-#include "server/broker/tests/broker_fixture.hpp"
-#include "server/broker/tests/quorum_cluster.hpp"
 #include "core/wire/protocol/alter_configs_request.hpp"
 #include "core/wire/protocol/alter_configs_response.hpp"
 #include "core/wire/protocol/alter_partition_reassignments_request.hpp"
@@ -19,6 +17,8 @@
 #include "core/wire/protocol/incremental_alter_configs_response.hpp"
 #include "core/wire/protocol/metadata_request.hpp"
 #include "core/wire/protocol/metadata_response.hpp"
+#include "server/broker/tests/broker_fixture.hpp"
+#include "server/broker/tests/quorum_cluster.hpp"
 
 namespace moldau::broker {
 namespace {

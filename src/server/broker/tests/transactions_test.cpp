@@ -6,11 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "server/broker/lag/backlog_calls.hpp"
-#include "server/broker/tests/broker_fixture.hpp"
-#include "server/broker/transactions/partition_guard.hpp"
 #include "core/bytes/endian.hpp"
-#include "server/coord/record.hpp"
 #include "core/wire/batch_builder.hpp"
 #include "core/wire/protocol/add_partitions_to_txn_request.hpp"
 #include "core/wire/protocol/add_partitions_to_txn_response.hpp"
@@ -34,6 +30,10 @@
 #include "core/wire/protocol/txn_offset_commit_response.hpp"
 #include "core/wire/protocol/write_txn_markers_request.hpp"
 #include "core/wire/protocol/write_txn_markers_response.hpp"
+#include "server/broker/lag/backlog_calls.hpp"
+#include "server/broker/tests/broker_fixture.hpp"
+#include "server/broker/transactions/partition_guard.hpp"
+#include "server/coord/record.hpp"
 
 namespace moldau::broker {
 namespace {

@@ -2,8 +2,8 @@
 
 #include <chrono>
 
-#include "server/broker/shard.hpp"
 #include "core/config/broker_config.hpp"
+#include "server/broker/shard.hpp"
 #include "server/replica/partition.hpp"
 
 namespace moldau::broker {

@@ -4,8 +4,8 @@
 #include <memory>
 
 #include "core/base/metrics.hpp"
-#include "moldau/core/topic_partition.hpp"
 #include "core/rt/world.hpp"
+#include "moldau/core/topic_partition.hpp"
 
 namespace moldau::broker {
 

@@ -9,14 +9,14 @@
 #include <iterator>
 #include <tuple>
 
-#include "server/broker/node_services.hpp"
-#include "server/broker/shard.hpp"
-#include "server/broker/transactions/transaction_calls.hpp"
 #include "core/bytes/endian.hpp"
-#include "server/metadata/image.hpp"
 #include "core/rt/completion.hpp"
 #include "core/wire/protocol/write_txn_markers_request.hpp"
 #include "core/wire/protocol/write_txn_markers_response.hpp"
+#include "server/broker/node_services.hpp"
+#include "server/broker/shard.hpp"
+#include "server/broker/transactions/transaction_calls.hpp"
+#include "server/metadata/image.hpp"
 
 namespace moldau::broker {
 namespace {

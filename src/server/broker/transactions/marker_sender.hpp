@@ -10,10 +10,10 @@
 #include <string>
 #include <vector>
 
+#include "core/rt/spawn.hpp"
 #include "server/broker/transactions/marker_writer.hpp"
 #include "server/broker/transactions/transaction_metrics.hpp"
 #include "server/broker/wiring/broker_link.hpp"
-#include "core/rt/spawn.hpp"
 
 namespace moldau::broker {
 

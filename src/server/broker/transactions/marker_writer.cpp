@@ -3,12 +3,12 @@
 #include <chrono>
 #include <vector>
 
+#include "core/rt/spawn.hpp"
+#include "core/wire/record_control.hpp"
 #include "server/broker/shard.hpp"
 #include "server/broker/topic_view.hpp"
 #include "server/broker/transactions/transaction_service.hpp"
 #include "server/broker/wiring/group_service.hpp"
-#include "core/rt/spawn.hpp"
-#include "core/wire/record_control.hpp"
 
 namespace moldau::broker {
 namespace {

@@ -3,8 +3,8 @@
 #include <span>
 #include <string_view>
 
-#include "server/broker/transactions/partition_guard.hpp"
 #include "core/rt/task.hpp"
+#include "server/broker/transactions/partition_guard.hpp"
 
 namespace moldau::broker {
 

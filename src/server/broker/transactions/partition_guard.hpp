@@ -7,9 +7,9 @@
 #include <tuple>
 #include <utility>
 
-#include "server/coord/record.hpp"
 #include "moldau/core/result.hpp"
 #include "moldau/core/topic_partition.hpp"
+#include "server/coord/record.hpp"
 #include "server/storage/producer_state.hpp"
 
 namespace moldau::broker {

@@ -4,9 +4,9 @@
 #include <string_view>
 #include <vector>
 
-#include "server/coord/transaction_coordinator.hpp"
-#include "moldau/core/topic_partition.hpp"
 #include "core/rt/task.hpp"
+#include "moldau/core/topic_partition.hpp"
+#include "server/coord/transaction_coordinator.hpp"
 
 namespace moldau::metadata {
 struct partition;

@@ -7,13 +7,13 @@
 #include <map>
 #include <numeric>
 
+#include "core/wire/protocol/add_partitions_to_txn_request.hpp"
+#include "core/wire/protocol/add_partitions_to_txn_response.hpp"
 #include "server/broker/node_services.hpp"
 #include "server/broker/shard.hpp"
 #include "server/broker/transactions/transaction_calls.hpp"
 #include "server/metadata/image.hpp"
 #include "server/replica/partition.hpp"
-#include "core/wire/protocol/add_partitions_to_txn_request.hpp"
-#include "core/wire/protocol/add_partitions_to_txn_response.hpp"
 
 namespace moldau::broker {
 namespace {

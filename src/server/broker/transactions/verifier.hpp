@@ -9,11 +9,11 @@
 #include <string_view>
 #include <vector>
 
+#include "core/wire/record_batch.hpp"
 #include "server/broker/transactions/partition_guard.hpp"
 #include "server/broker/transactions/transaction_metrics.hpp"
 #include "server/broker/wiring/broker_link.hpp"
 #include "server/coord/transaction_coordinator.hpp"
-#include "core/wire/record_batch.hpp"
 
 namespace moldau::broker {
 

@@ -8,12 +8,12 @@
 #include <string>
 #include <utility>
 
-#include "server/broker/wiring/lazy_connection.hpp"
-#include "moldau/core/ids.hpp"
-#include "moldau/core/result.hpp"
 #include "core/rt/task.hpp"
 #include "core/rt/transport.hpp"
 #include "core/rt/world.hpp"
+#include "moldau/core/ids.hpp"
+#include "moldau/core/result.hpp"
+#include "server/broker/wiring/lazy_connection.hpp"
 
 namespace moldau::broker {
 

@@ -6,14 +6,14 @@
 #include <string>
 #include <utility>
 
-#include "server/broker/wiring/connection_factory.hpp"
-#include "server/broker/wiring/metadata_service.hpp"
-#include "moldau/core/ids.hpp"
 #include "core/rt/event.hpp"
 #include "core/rt/spawn.hpp"
 #include "core/rt/task.hpp"
 #include "core/rt/transport.hpp"
 #include "core/rt/world.hpp"
+#include "moldau/core/ids.hpp"
+#include "server/broker/wiring/connection_factory.hpp"
+#include "server/broker/wiring/metadata_service.hpp"
 
 namespace moldau::broker {
 

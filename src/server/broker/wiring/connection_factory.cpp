@@ -2,9 +2,9 @@
 
 #include <utility>
 
-#include "server/broker/authentication/node_security.hpp"
 #include "core/config/broker_config.hpp"
 #include "core/config/text.hpp"
+#include "server/broker/authentication/node_security.hpp"
 
 namespace moldau::broker {
 

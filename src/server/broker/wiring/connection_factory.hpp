@@ -5,11 +5,11 @@
 #include <string>
 #include <string_view>
 
-#include "moldau/core/result.hpp"
 #include "core/peer/connection.hpp"
 #include "core/rt/task.hpp"
 #include "core/rt/transport.hpp"
 #include "core/rt/world.hpp"
+#include "moldau/core/result.hpp"
 
 namespace moldau::config {
 class broker_config;

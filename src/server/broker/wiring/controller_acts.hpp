@@ -3,8 +3,8 @@
 #include <concepts>
 #include <cstdint>
 
-#include "server/metadata/controller.hpp"
 #include "core/wire/arena.hpp"
+#include "server/metadata/controller.hpp"
 
 namespace moldau::broker {
 

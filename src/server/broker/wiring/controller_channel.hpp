@@ -8,15 +8,15 @@
 #include <type_traits>
 #include <utility>
 
-#include "server/broker/response_errors.hpp"
-#include "server/broker/wiring/controller_acts.hpp"
-#include "server/broker/wiring/lazy_connection.hpp"
-#include "server/broker/wiring/metadata_service.hpp"
-#include "moldau/core/result.hpp"
 #include "core/rt/event.hpp"
 #include "core/rt/task.hpp"
 #include "core/rt/world.hpp"
 #include "core/wire/arena.hpp"
+#include "moldau/core/result.hpp"
+#include "server/broker/response_errors.hpp"
+#include "server/broker/wiring/controller_acts.hpp"
+#include "server/broker/wiring/lazy_connection.hpp"
+#include "server/broker/wiring/metadata_service.hpp"
 
 namespace moldau::broker {
 

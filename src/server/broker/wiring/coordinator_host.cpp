@@ -5,14 +5,14 @@
 #include <algorithm>
 #include <chrono>
 
+#include "core/wire/record_control.hpp"
+#include "core/wire/record_reader.hpp"
 #include "server/broker/node_services.hpp"
 #include "server/broker/shard.hpp"
 #include "server/broker/topic_view.hpp"
 #include "server/broker/wiring/disk_monitor.hpp"
 #include "server/broker/wiring/read_log.hpp"
 #include "server/storage/log.hpp"
-#include "core/wire/record_control.hpp"
-#include "core/wire/record_reader.hpp"
 
 namespace moldau::broker {
 namespace {

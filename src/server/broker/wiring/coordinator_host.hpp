@@ -9,17 +9,17 @@
 #include <utility>
 #include <vector>
 
-#include "server/coord/coordinator.hpp"
-#include "moldau/core/ids.hpp"
-#include "moldau/core/result.hpp"
-#include "server/replica/partition.hpp"
 #include "core/rt/callback_list.hpp"
 #include "core/rt/completion.hpp"
 #include "core/rt/spawn.hpp"
 #include "core/rt/task.hpp"
 #include "core/rt/world.hpp"
-#include "server/storage/async_mutex.hpp"
 #include "core/wire/batch_builder.hpp"
+#include "moldau/core/ids.hpp"
+#include "moldau/core/result.hpp"
+#include "server/coord/coordinator.hpp"
+#include "server/replica/partition.hpp"
+#include "server/storage/async_mutex.hpp"
 
 namespace moldau::broker {
 

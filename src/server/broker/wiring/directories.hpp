@@ -9,11 +9,11 @@
 
 #include "core/config/broker_config.hpp"
 #include "core/config/topic_config.hpp"
+#include "core/rt/task.hpp"
+#include "core/rt/world.hpp"
 #include "moldau/core/ids.hpp"
 #include "moldau/core/result.hpp"
 #include "server/raft/voters.hpp"
-#include "core/rt/task.hpp"
-#include "core/rt/world.hpp"
 #include "server/storage/log_options.hpp"
 #include "server/storage/meta_properties.hpp"
 

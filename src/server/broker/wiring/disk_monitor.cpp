@@ -8,10 +8,10 @@
 #include <optional>
 #include <utility>
 
-#include "server/balance/plan.hpp"
-#include "server/broker/reports/space_forecast.hpp"
 #include "core/rt/file.hpp"
 #include "core/rt/host_disks.hpp"
+#include "server/balance/plan.hpp"
+#include "server/broker/reports/space_forecast.hpp"
 #include "server/storage/inode_reserve.hpp"
 
 namespace moldau::broker {

@@ -10,11 +10,11 @@
 #include <vector>
 
 #include "core/base/metrics.hpp"
-#include "moldau/core/result.hpp"
 #include "core/rt/event.hpp"
 #include "core/rt/spawn.hpp"
 #include "core/rt/task.hpp"
 #include "core/rt/world.hpp"
+#include "moldau/core/result.hpp"
 
 namespace moldau::broker {
 

@@ -5,9 +5,9 @@
 #include <vector>
 
 #include "core/base/log.hpp"
+#include "core/rt/file.hpp"
 #include "moldau/core/ids.hpp"
 #include "moldau/core/result.hpp"
-#include "core/rt/file.hpp"
 
 namespace moldau::broker {
 

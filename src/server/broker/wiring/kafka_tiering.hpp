@@ -3,9 +3,9 @@
 #include <span>
 #include <string>
 
-#include "server/metadata/image.hpp"
-#include "moldau/core/result.hpp"
 #include "core/rt/file.hpp"
+#include "moldau/core/result.hpp"
+#include "server/metadata/image.hpp"
 
 namespace moldau::broker {
 

@@ -3,11 +3,11 @@
 #include <memory>
 #include <utility>
 
-#include "server/broker/wiring/connection_factory.hpp"
 #include "core/peer/connection.hpp"
 #include "core/rt/task.hpp"
 #include "core/rt/transport.hpp"
 #include "core/rt/world.hpp"
+#include "server/broker/wiring/connection_factory.hpp"
 
 namespace moldau::broker {
 

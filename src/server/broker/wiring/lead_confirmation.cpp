@@ -4,14 +4,14 @@
 
 #include <utility>
 
+#include "core/rt/spawn.hpp"
+#include "core/wire/protocol/metadata_request.hpp"
+#include "core/wire/protocol/metadata_response.hpp"
 #include "server/broker/control_plane.hpp"
 #include "server/broker/publishing/metadata_publisher.hpp"
 #include "server/broker/refusals.hpp"
 #include "server/broker/shard.hpp"
 #include "server/replica/partition.hpp"
-#include "core/rt/spawn.hpp"
-#include "core/wire/protocol/metadata_request.hpp"
-#include "core/wire/protocol/metadata_response.hpp"
 
 namespace moldau::broker {
 namespace {

@@ -4,11 +4,11 @@
 #include <string_view>
 #include <vector>
 
-#include "server/broker/wiring/broker_link.hpp"
-#include "moldau/core/ids.hpp"
 #include "core/rt/callback_list.hpp"
 #include "core/rt/task.hpp"
 #include "core/rt/world.hpp"
+#include "moldau/core/ids.hpp"
+#include "server/broker/wiring/broker_link.hpp"
 #include "server/storage/async_mutex.hpp"
 
 namespace moldau::replica {

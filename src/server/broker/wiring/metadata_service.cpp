@@ -5,8 +5,8 @@
 #include <algorithm>
 #include <chrono>
 
-#include "server/broker/wiring/read_log.hpp"
 #include "core/wire/record_batch.hpp"
+#include "server/broker/wiring/read_log.hpp"
 
 namespace moldau::broker {
 namespace {

@@ -8,19 +8,19 @@
 #include <string>
 #include <vector>
 
-#include "server/broker/quorum/metadata_log.hpp"
 #include "core/config/broker_config.hpp"
-#include "server/metadata/controller.hpp"
-#include "server/metadata/loader.hpp"
-#include "server/metadata/snapshots.hpp"
-#include "moldau/core/ids.hpp"
-#include "moldau/core/result.hpp"
-#include "server/raft/quorum.hpp"
-#include "server/raft/snapshot.hpp"
 #include "core/rt/callback_list.hpp"
 #include "core/rt/event.hpp"
 #include "core/rt/spawn.hpp"
 #include "core/rt/world.hpp"
+#include "moldau/core/ids.hpp"
+#include "moldau/core/result.hpp"
+#include "server/broker/quorum/metadata_log.hpp"
+#include "server/metadata/controller.hpp"
+#include "server/metadata/loader.hpp"
+#include "server/metadata/snapshots.hpp"
+#include "server/raft/quorum.hpp"
+#include "server/raft/snapshot.hpp"
 #include "server/storage/log.hpp"
 #include "server/storage/offset_gate.hpp"
 

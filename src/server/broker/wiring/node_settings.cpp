@@ -6,14 +6,14 @@
 #include <string_view>
 #include <utility>
 
-#include "server/balance/plan.hpp"
 #include "core/base/topic_name.hpp"
+#include "core/config/memory_plan.hpp"
+#include "core/config/text.hpp"
+#include "server/balance/plan.hpp"
 #include "server/broker/directories/directory_health.hpp"
 #include "server/broker/memory_limits.hpp"
 #include "server/broker/publishing/log_configs.hpp"
 #include "server/broker/wiring/disk_monitor.hpp"
-#include "core/config/memory_plan.hpp"
-#include "core/config/text.hpp"
 #include "server/metadata/partition_change.hpp"
 #include "server/metadata/records.hpp"
 

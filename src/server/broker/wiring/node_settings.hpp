@@ -5,14 +5,14 @@
 #include <memory>
 #include <vector>
 
+#include "core/config/broker_config.hpp"
+#include "core/security/audit/log.hpp"
 #include "server/broker/access/client_quotas.hpp"
 #include "server/broker/advertised_listener.hpp"
 #include "server/broker/cluster_view.hpp"
 #include "server/broker/shard.hpp"
 #include "server/broker/wiring/directories.hpp"
 #include "server/broker/wiring/metadata_service.hpp"
-#include "core/config/broker_config.hpp"
-#include "core/security/audit/log.hpp"
 #include "server/storage/log_manager.hpp"
 
 namespace moldau::broker {

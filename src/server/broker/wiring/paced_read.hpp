@@ -1,8 +1,8 @@
 #pragma once
 
-#include "moldau/core/result.hpp"
 #include "core/rt/task.hpp"
 #include "core/rt/world.hpp"
+#include "moldau/core/result.hpp"
 #include "server/storage/log.hpp"
 
 namespace moldau::replica {

@@ -1,9 +1,9 @@
 #include "server/broker/wiring/producer_id_range.hpp"
 
-#include "server/broker/control_plane.hpp"
-#include "server/broker/wiring/producer_ids.hpp"
 #include "core/config/mirror_marker.hpp"
 #include "core/config/topic_origin.hpp"
+#include "server/broker/control_plane.hpp"
+#include "server/broker/wiring/producer_ids.hpp"
 #include "server/metadata/image.hpp"
 
 namespace moldau::broker {

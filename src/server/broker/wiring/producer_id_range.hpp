@@ -2,9 +2,9 @@
 
 #include <cstdint>
 
+#include "core/rt/task.hpp"
 #include "moldau/core/ids.hpp"
 #include "moldau/core/result.hpp"
-#include "core/rt/task.hpp"
 
 namespace moldau::metadata {
 class image;

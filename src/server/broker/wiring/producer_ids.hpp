@@ -3,10 +3,10 @@
 #include <cstdint>
 #include <functional>
 
-#include "moldau/core/ids.hpp"
-#include "moldau/core/result.hpp"
 #include "core/rt/task.hpp"
 #include "core/rt/world.hpp"
+#include "moldau/core/ids.hpp"
+#include "moldau/core/result.hpp"
 #include "server/storage/async_mutex.hpp"
 
 namespace moldau::broker {

@@ -3,8 +3,8 @@
 #include <array>
 #include <cstring>
 
-#include "moldau/core/ids.hpp"
 #include "core/rt/world.hpp"
+#include "moldau/core/ids.hpp"
 
 namespace moldau::broker {
 

@@ -1,8 +1,8 @@
 #pragma once
 
+#include "core/rt/task.hpp"
 #include "moldau/core/bytes.hpp"
 #include "moldau/core/result.hpp"
-#include "core/rt/task.hpp"
 #include "server/storage/log.hpp"
 
 namespace moldau::broker {

@@ -5,14 +5,14 @@
 #include <optional>
 #include <utility>
 
-#include "server/broker/node_services.hpp"
-#include "server/broker/shard.hpp"
-#include "server/broker/wiring/disk_watchdog.hpp"
-#include "moldau/core/result.hpp"
-#include "server/replica/partition.hpp"
 #include "core/rt/event.hpp"
 #include "core/rt/spawn.hpp"
 #include "core/rt/task.hpp"
+#include "moldau/core/result.hpp"
+#include "server/broker/node_services.hpp"
+#include "server/broker/shard.hpp"
+#include "server/broker/wiring/disk_watchdog.hpp"
+#include "server/replica/partition.hpp"
 
 namespace moldau::broker {
 

@@ -6,10 +6,10 @@
 #include <utility>
 
 #include "core/config/text.hpp"
+#include "core/wire/protocol/share_group_heartbeat_request.hpp"
 #include "server/coord/group_coordinator.hpp"
 #include "server/coord/share/simple_assignor.hpp"
 #include "server/metadata/image.hpp"
-#include "core/wire/protocol/share_group_heartbeat_request.hpp"
 
 namespace moldau::coord {
 namespace {

@@ -3,12 +3,12 @@
 #include <algorithm>
 #include <utility>
 
-#include "server/coord/group_coordinator.hpp"
 #include "core/wire/coordinator/share_snapshot_key.hpp"
 #include "core/wire/coordinator/share_snapshot_value.hpp"
 #include "core/wire/coordinator/share_update_key.hpp"
 #include "core/wire/coordinator/share_update_value.hpp"
 #include "core/wire/reader.hpp"
+#include "server/coord/group_coordinator.hpp"
 
 namespace moldau::coord {
 namespace {

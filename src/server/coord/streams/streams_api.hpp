@@ -7,8 +7,8 @@
 #include <string>
 #include <vector>
 
-#include "server/coord/streams/streams_group.hpp"
 #include "moldau/core/errc.hpp"
+#include "server/coord/streams/streams_group.hpp"
 
 // Results of the streams group protocol (KIP-1071).
 

@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
-#include "server/coord/streams/streams_records.hpp"
 #include "core/wire/reader.hpp"
+#include "server/coord/streams/streams_records.hpp"
 
 namespace moldau::coord {
 namespace {

@@ -8,10 +8,10 @@
 #include <string_view>
 #include <utility>
 
+#include "moldau/core/bytes.hpp"
 #include "server/coord/consumer_api.hpp"
 #include "server/coord/streams/streams_tasks.hpp"
 #include "server/coord/streams/topology_plan.hpp"
-#include "moldau/core/bytes.hpp"
 
 namespace moldau::coord {
 

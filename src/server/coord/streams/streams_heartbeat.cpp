@@ -7,12 +7,12 @@
 #include <algorithm>
 #include <utility>
 
+#include "core/wire/coordinator/group_metadata_key.hpp"
+#include "core/wire/protocol/streams_group_heartbeat_request.hpp"
 #include "server/coord/group_coordinator.hpp"
 #include "server/coord/streams/streams_records.hpp"
 #include "server/coord/streams/streams_request.hpp"
 #include "server/coord/streams/streams_response.hpp"
-#include "core/wire/coordinator/group_metadata_key.hpp"
-#include "core/wire/protocol/streams_group_heartbeat_request.hpp"
 
 namespace moldau::coord {
 namespace {

@@ -6,9 +6,9 @@
 #include <utility>
 
 #include "core/config/text.hpp"
-#include "server/coord/streams/streams_records.hpp"
 #include "core/wire/coordinator/streams_group_topology_value.hpp"
 #include "core/wire/protocol/streams_group_heartbeat_request.hpp"
+#include "server/coord/streams/streams_records.hpp"
 
 namespace moldau::coord {
 namespace {

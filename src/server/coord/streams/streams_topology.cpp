@@ -6,8 +6,8 @@
 #include <vector>
 
 #include "core/base/topic_name.hpp"
-#include "server/coord/streams/streams_tasks.hpp"
 #include "core/wire/coordinator/streams_group_topology_value.hpp"
+#include "server/coord/streams/streams_tasks.hpp"
 
 namespace moldau::coord {
 namespace {

@@ -6,8 +6,8 @@
 #include <string>
 #include <string_view>
 
-#include "server/coord/consumer_api.hpp"
 #include "moldau/core/result.hpp"
+#include "server/coord/consumer_api.hpp"
 
 namespace moldau::wire::coordinator {
 struct streams_group_topology_value;

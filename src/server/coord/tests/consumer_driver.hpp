@@ -11,11 +11,11 @@
 #include <string_view>
 #include <vector>
 
-#include "server/coord/tests/driver.hpp"
-#include "server/metadata/image.hpp"
 #include "core/wire/protocol/consumer_group_heartbeat_request.hpp"
 #include "core/wire/protocol/consumer_protocol_assignment.hpp"
 #include "core/wire/protocol/consumer_protocol_subscription.hpp"
+#include "server/coord/tests/driver.hpp"
+#include "server/metadata/image.hpp"
 
 namespace moldau::coord::testing {
 

@@ -7,13 +7,13 @@
 #include <string>
 #include <vector>
 
-#include "server/coord/group_coordinator.hpp"
-#include "server/coord/tests/consumer_driver.hpp"
 #include "core/wire/coordinator/share_group_metadata_key.hpp"
 #include "core/wire/coordinator/share_group_metadata_value.hpp"
 #include "core/wire/primitives.hpp"
 #include "core/wire/record_control.hpp"
 #include "core/wire/record_reader.hpp"
+#include "server/coord/group_coordinator.hpp"
+#include "server/coord/tests/consumer_driver.hpp"
 
 namespace moldau::coord {
 namespace {

@@ -2,11 +2,11 @@
 
 #include <limits>
 
+#include "core/wire/coordinator/offset_commit_key.hpp"
+#include "core/wire/coordinator/offset_commit_value.hpp"
 #include "server/coord/tests/consumer_driver.hpp"
 #include "server/coord/tests/driver.hpp"
 #include "server/coord/utf16.hpp"
-#include "core/wire/coordinator/offset_commit_key.hpp"
-#include "core/wire/coordinator/offset_commit_value.hpp"
 
 namespace moldau::coord {
 namespace {

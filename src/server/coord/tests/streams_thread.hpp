@@ -4,8 +4,8 @@
 #include <string>
 #include <utility>
 
-#include "server/coord/streams/streams_tasks.hpp"
 #include "core/wire/protocol/streams_group_heartbeat_request.hpp"
+#include "server/coord/streams/streams_tasks.hpp"
 
 namespace moldau::coord::testing {
 

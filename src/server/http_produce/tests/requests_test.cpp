@@ -10,7 +10,7 @@
 #include "server/http_produce/responses.hpp"
 #include "server/http_produce/timestamps.hpp"
 
-namespace moldau::rest {
+namespace moldau::http_produce {
 namespace {
 
 using ::testing::ElementsAre;
@@ -176,4 +176,4 @@ TEST(RestTimestamps, AreReadBackAndInvalidOnesRefused) {
 }
 
 }  // namespace
-}  // namespace moldau::rest
+}  // namespace moldau::http_produce

@@ -9,9 +9,6 @@
 #include <vector>
 
 #include "core/config/broker_config.hpp"
-#include "server/metadata/changes.hpp"
-#include "server/metadata/controller.hpp"
-#include "server/metadata/format.hpp"
 #include "core/wire/arena.hpp"
 #include "core/wire/protocol/broker_heartbeat_request.hpp"
 #include "core/wire/protocol/broker_heartbeat_response.hpp"
@@ -19,6 +16,9 @@
 #include "core/wire/protocol/broker_registration_response.hpp"
 #include "core/wire/protocol/create_topics_request.hpp"
 #include "core/wire/protocol/create_topics_response.hpp"
+#include "server/metadata/changes.hpp"
+#include "server/metadata/controller.hpp"
+#include "server/metadata/format.hpp"
 
 namespace moldau::metadata {
 

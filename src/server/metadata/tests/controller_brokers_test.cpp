@@ -2,14 +2,14 @@
 #include <gtest/gtest.h>
 
 #include "cluster.hpp"
-#include "server/metadata/replica_report.hpp"
-#include "record_ids.hpp"
 #include "core/wire/protocol/allocate_producer_ids_request.hpp"
 #include "core/wire/protocol/allocate_producer_ids_response.hpp"
 #include "core/wire/protocol/assign_replicas_to_dirs_request.hpp"
 #include "core/wire/protocol/assign_replicas_to_dirs_response.hpp"
 #include "core/wire/protocol/unregister_broker_request.hpp"
 #include "core/wire/protocol/unregister_broker_response.hpp"
+#include "record_ids.hpp"
+#include "server/metadata/replica_report.hpp"
 
 namespace moldau::metadata {
 namespace {

@@ -5,8 +5,6 @@
 #include <array>
 
 #include "cluster.hpp"
-#include "server/metadata/records.hpp"
-#include "record_ids.hpp"
 #include "core/wire/metadata/config_record.hpp"
 #include "core/wire/metadata/feature_level_record.hpp"
 #include "core/wire/protocol/alter_configs_request.hpp"
@@ -15,6 +13,8 @@
 #include "core/wire/protocol/incremental_alter_configs_response.hpp"
 #include "core/wire/protocol/update_features_request.hpp"
 #include "core/wire/protocol/update_features_response.hpp"
+#include "record_ids.hpp"
+#include "server/metadata/records.hpp"
 
 namespace moldau::metadata {
 namespace {

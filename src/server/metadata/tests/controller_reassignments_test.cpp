@@ -7,8 +7,6 @@
 #include <set>
 
 #include "cluster.hpp"
-#include "server/metadata/reassignment.hpp"
-#include "server/metadata/replica_report.hpp"
 #include "core/wire/protocol/alter_partition_reassignments_request.hpp"
 #include "core/wire/protocol/alter_partition_reassignments_response.hpp"
 #include "core/wire/protocol/alter_partition_request.hpp"
@@ -23,6 +21,8 @@
 #include "core/wire/protocol/list_partition_reassignments_response.hpp"
 #include "core/wire/protocol/unregister_broker_request.hpp"
 #include "core/wire/protocol/unregister_broker_response.hpp"
+#include "server/metadata/reassignment.hpp"
+#include "server/metadata/replica_report.hpp"
 
 namespace moldau::metadata {
 namespace {

@@ -5,14 +5,14 @@
 #include <optional>
 
 #include "cluster.hpp"
-#include "server/metadata/partition_records.hpp"
-#include "server/metadata/replica_report.hpp"
 #include "core/wire/protocol/alter_partition_request.hpp"
 #include "core/wire/protocol/alter_partition_response.hpp"
 #include "core/wire/protocol/elect_leaders_request.hpp"
 #include "core/wire/protocol/elect_leaders_response.hpp"
 #include "core/wire/protocol/unregister_broker_request.hpp"
 #include "core/wire/protocol/unregister_broker_response.hpp"
+#include "server/metadata/partition_records.hpp"
+#include "server/metadata/replica_report.hpp"
 
 namespace moldau::metadata {
 namespace {

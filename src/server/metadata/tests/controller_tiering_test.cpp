@@ -1,13 +1,13 @@
-#include "server/metadata/changes.hpp"
-#include "server/metadata/remote_log.hpp"
-#include "server/metadata/snapshots.hpp"
-#include "server/metadata/tests/cluster.hpp"
 #include "core/wire/protocol/alter_partition_request.hpp"
 #include "core/wire/protocol/alter_partition_response.hpp"
 #include "core/wire/protocol/delete_topics_request.hpp"
 #include "core/wire/protocol/delete_topics_response.hpp"
 #include "core/wire/protocol/incremental_alter_configs_request.hpp"
 #include "core/wire/protocol/incremental_alter_configs_response.hpp"
+#include "server/metadata/changes.hpp"
+#include "server/metadata/remote_log.hpp"
+#include "server/metadata/snapshots.hpp"
+#include "server/metadata/tests/cluster.hpp"
 
 namespace moldau::metadata {
 namespace {

@@ -4,11 +4,11 @@
 #include <set>
 
 #include "cluster.hpp"
-#include "record_ids.hpp"
 #include "core/wire/protocol/create_partitions_request.hpp"
 #include "core/wire/protocol/create_partitions_response.hpp"
 #include "core/wire/protocol/delete_topics_request.hpp"
 #include "core/wire/protocol/delete_topics_response.hpp"
+#include "record_ids.hpp"
 
 namespace moldau::metadata {
 namespace {

@@ -2,9 +2,6 @@
 #include <gmock/gmock.h>
 
 #include "cluster.hpp"
-#include "server/metadata/address_range.hpp"
-#include "server/metadata/loader.hpp"
-#include "server/raft/snapshot.hpp"
 #include "core/wire/protocol/controller_registration_request.hpp"
 #include "core/wire/protocol/controller_registration_response.hpp"
 #include "core/wire/protocol/create_acls_request.hpp"
@@ -13,6 +10,9 @@
 #include "core/wire/protocol/unregister_controller_response.hpp"
 #include "core/wire/protocol/update_features_request.hpp"
 #include "core/wire/protocol/update_features_response.hpp"
+#include "server/metadata/address_range.hpp"
+#include "server/metadata/loader.hpp"
+#include "server/raft/snapshot.hpp"
 
 namespace moldau::metadata {
 namespace {

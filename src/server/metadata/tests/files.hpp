@@ -8,10 +8,10 @@
 #include <string>
 #include <vector>
 
-#include "server/metadata/loader.hpp"
-#include "moldau/core/bytes.hpp"
-#include "server/raft/control_state.hpp"
 #include "core/wire/record_batch.hpp"
+#include "moldau/core/bytes.hpp"
+#include "server/metadata/loader.hpp"
+#include "server/raft/control_state.hpp"
 
 namespace moldau::metadata {
 

@@ -4,9 +4,9 @@
 
 #include <string>
 
+#include "core/wire/record_batch.hpp"
 #include "files.hpp"
 #include "server/raft/snapshot.hpp"
-#include "core/wire/record_batch.hpp"
 
 namespace moldau::metadata {
 namespace {

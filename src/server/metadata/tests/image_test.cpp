@@ -6,10 +6,6 @@
 #include <limits>
 #include <string>
 
-#include "server/metadata/changes.hpp"
-#include "server/metadata/loader.hpp"
-#include "server/metadata/records.hpp"
-#include "server/metadata/snapshots.hpp"
 #include "core/wire/metadata/broker_registration_change_record.hpp"
 #include "core/wire/metadata/clear_elr_record.hpp"
 #include "core/wire/metadata/config_record.hpp"
@@ -25,6 +21,10 @@
 #include "core/wire/metadata/unfence_broker_record.hpp"
 #include "core/wire/metadata/unregister_broker_record.hpp"
 #include "core/wire/metadata/zk_migration_state_record.hpp"
+#include "server/metadata/changes.hpp"
+#include "server/metadata/loader.hpp"
+#include "server/metadata/records.hpp"
+#include "server/metadata/snapshots.hpp"
 
 namespace moldau::metadata {
 namespace {

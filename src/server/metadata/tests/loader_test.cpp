@@ -6,15 +6,15 @@
 #include <string>
 #include <vector>
 
-#include "files.hpp"
-#include "server/metadata/records.hpp"
-#include "server/metadata/snapshots.hpp"
-#include "server/raft/batches.hpp"
 #include "core/wire/metadata/abort_transaction_record.hpp"
 #include "core/wire/metadata/begin_transaction_record.hpp"
 #include "core/wire/metadata/end_transaction_record.hpp"
 #include "core/wire/metadata/no_op_record.hpp"
 #include "core/wire/metadata/topic_record.hpp"
+#include "files.hpp"
+#include "server/metadata/records.hpp"
+#include "server/metadata/snapshots.hpp"
+#include "server/raft/batches.hpp"
 
 namespace moldau::metadata {
 namespace {

@@ -9,9 +9,9 @@
 #include <string_view>
 #include <utility>
 
+#include "core/wire/metadata/feature_level_record.hpp"
 #include "server/metadata/format.hpp"
 #include "server/metadata/records.hpp"
-#include "core/wire/metadata/feature_level_record.hpp"
 
 namespace moldau::metadata {
 namespace {

@@ -4,11 +4,11 @@
 
 #include <functional>
 
+#include "core/wire/record_control.hpp"
 #include "server/storage/file_names.hpp"
 #include "server/storage/producer_state.hpp"
 #include "server/storage/tests/rig.hpp"
 #include "server/storage/txn_index.hpp"
-#include "core/wire/record_control.hpp"
 
 namespace moldau::offline {
 namespace {

@@ -15,9 +15,9 @@
 #include <utility>
 #include <vector>
 
+#include "core/wire/record_batch.hpp"
 #include "server/raft/fetch_position.hpp"
 #include "server/raft/quorum.hpp"
-#include "core/wire/record_batch.hpp"
 
 namespace moldau::raft {
 

@@ -5,11 +5,11 @@
 #include <string>
 #include <vector>
 
-#include "files.hpp"
 #include "core/wire/arena.hpp"
 #include "core/wire/protocol/describe_quorum_request.hpp"
 #include "core/wire/protocol/describe_quorum_response.hpp"
 #include "core/wire/record_batch.hpp"
+#include "files.hpp"
 
 namespace moldau::raft {
 namespace {

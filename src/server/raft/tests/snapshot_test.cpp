@@ -5,9 +5,9 @@
 #include <string>
 #include <vector>
 
+#include "core/wire/record_batch.hpp"
 #include "files.hpp"
 #include "server/raft/control_state.hpp"
-#include "core/wire/record_batch.hpp"
 
 namespace moldau::raft {
 namespace {

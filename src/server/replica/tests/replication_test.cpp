@@ -9,8 +9,8 @@
 #include <string>
 #include <vector>
 
-#include "server/replica/partition.hpp"
 #include "core/rt/spawn.hpp"
+#include "server/replica/partition.hpp"
 #include "server/storage/file_names.hpp"
 #include "server/storage/tests/rig.hpp"
 

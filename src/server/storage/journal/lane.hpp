@@ -7,9 +7,9 @@
 #include <string>
 #include <vector>
 
-#include "moldau/core/result.hpp"
 #include "core/rt/file.hpp"
 #include "core/rt/world.hpp"
+#include "moldau/core/result.hpp"
 #include "server/storage/journal/format.hpp"
 
 namespace moldau::storage {

@@ -6,8 +6,8 @@
 #include <string>
 #include <vector>
 
-#include "moldau/core/result.hpp"
 #include "core/rt/file.hpp"
+#include "moldau/core/result.hpp"
 #include "server/storage/journal/format.hpp"
 #include "server/storage/log_integrity.hpp"
 

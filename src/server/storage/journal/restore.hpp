@@ -8,10 +8,10 @@
 #include <string>
 #include <vector>
 
-#include "moldau/core/result.hpp"
 #include "core/rt/file.hpp"
 #include "core/rt/task.hpp"
 #include "core/rt/world.hpp"
+#include "moldau/core/result.hpp"
 #include "server/storage/journal/replay.hpp"
 
 namespace moldau::storage {

@@ -6,9 +6,9 @@
 
 #include "core/bytes/crc32c.hpp"
 #include "core/bytes/endian.hpp"
+#include "core/wire/record_batch.hpp"
 #include "moldau/core/bytes.hpp"
 #include "server/storage/offset_index.hpp"
-#include "core/wire/record_batch.hpp"
 
 namespace moldau::storage {
 namespace {

@@ -9,12 +9,12 @@
 #include <utility>
 
 #include "core/base/assert.hpp"
+#include "core/wire/record_batch.hpp"
 #include "server/storage/batch_walk.hpp"
 #include "server/storage/bulk_sync.hpp"
 #include "server/storage/failed_sync.hpp"
 #include "server/storage/recovery/batch_pieces.hpp"
 #include "server/storage/recovery/steps.hpp"
-#include "core/wire/record_batch.hpp"
 
 namespace moldau::storage::recovery {
 namespace {

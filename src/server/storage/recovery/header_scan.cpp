@@ -7,10 +7,10 @@
 #include <ranges>
 #include <utility>
 
+#include "core/wire/record_batch.hpp"
 #include "server/storage/batch_walk.hpp"
 #include "server/storage/file_names.hpp"
 #include "server/storage/locate.hpp"
-#include "core/wire/record_batch.hpp"
 
 namespace moldau::storage {
 namespace {

@@ -4,9 +4,9 @@
 #include <optional>
 #include <span>
 
+#include "core/rt/file.hpp"
 #include "moldau/core/ids.hpp"
 #include "moldau/core/result.hpp"
-#include "core/rt/file.hpp"
 #include "server/storage/epoch_cache.hpp"
 #include "server/storage/segment.hpp"
 

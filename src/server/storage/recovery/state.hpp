@@ -9,8 +9,8 @@
 #include <string>
 
 #include "core/base/log.hpp"
-#include "moldau/core/result.hpp"
 #include "core/rt/file.hpp"
+#include "moldau/core/result.hpp"
 #include "server/storage/file_names.hpp"
 #include "server/storage/folder_scan.hpp"
 #include "server/storage/log_recovery.hpp"

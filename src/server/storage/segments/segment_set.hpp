@@ -8,8 +8,8 @@
 #include <string>
 #include <vector>
 
-#include "moldau/core/ids.hpp"
 #include "core/rt/world.hpp"
+#include "moldau/core/ids.hpp"
 #include "server/storage/log_options.hpp"
 
 namespace moldau::storage {

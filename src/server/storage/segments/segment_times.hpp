@@ -4,8 +4,8 @@
 #include <optional>
 
 #include "core/base/log.hpp"
-#include "moldau/core/result.hpp"
 #include "core/rt/file.hpp"
+#include "moldau/core/result.hpp"
 #include "server/storage/segment.hpp"
 
 namespace moldau::storage {

@@ -6,9 +6,9 @@
 #include <span>
 #include <string>
 
+#include "core/rt/file.hpp"
 #include "moldau/core/ids.hpp"
 #include "moldau/core/result.hpp"
-#include "core/rt/file.hpp"
 #include "server/storage/segments/segment_set.hpp"
 
 namespace moldau::storage {

@@ -5,11 +5,11 @@
 #include <optional>
 
 #include "core/bytes/endian.hpp"
+#include "core/wire/record_control.hpp"
 #include "server/storage/file_names.hpp"
 #include "server/storage/locate.hpp"
 #include "server/storage/offset_map.hpp"
 #include "server/storage/tests/rig.hpp"
-#include "core/wire/record_control.hpp"
 
 namespace moldau::storage::tests {
 namespace {

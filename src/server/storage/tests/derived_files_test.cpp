@@ -12,10 +12,10 @@
 #include <string_view>
 #include <vector>
 
+#include "core/wire/record_control.hpp"
 #include "server/storage/file_names.hpp"
 #include "server/storage/log_recovery.hpp"
 #include "server/storage/tests/rig.hpp"
-#include "core/wire/record_control.hpp"
 
 namespace moldau::storage::tests {
 namespace {

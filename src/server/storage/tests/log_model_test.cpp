@@ -4,9 +4,9 @@
 #include <map>
 #include <set>
 
+#include "core/wire/record_control.hpp"
 #include "server/storage/tests/rig.hpp"
 #include "testing/sim/seeds.hpp"
-#include "core/wire/record_control.hpp"
 
 namespace moldau::storage::tests {
 namespace {

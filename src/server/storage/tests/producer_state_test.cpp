@@ -4,8 +4,8 @@
 
 #include "core/bytes/crc32c.hpp"
 #include "core/bytes/endian.hpp"
-#include "server/storage/tests/rig.hpp"
 #include "core/wire/record_control.hpp"
+#include "server/storage/tests/rig.hpp"
 
 namespace moldau::storage::tests {
 namespace {

@@ -9,13 +9,13 @@
 #include <utility>
 #include <vector>
 
+#include "core/wire/batch_builder.hpp"
+#include "core/wire/record_reader.hpp"
 #include "server/storage/disk_scheduler.hpp"
 #include "server/storage/log.hpp"
 #include "server/storage/sync_group.hpp"
 #include "server/storage/tail_cache.hpp"
 #include "testing/sim/simulator.hpp"
-#include "core/wire/batch_builder.hpp"
-#include "core/wire/record_reader.hpp"
 
 namespace moldau::storage::tests {
 

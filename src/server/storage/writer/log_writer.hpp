@@ -7,12 +7,12 @@
 #include <utility>
 #include <vector>
 
-#include "moldau/core/bytes.hpp"
-#include "moldau/core/ids.hpp"
-#include "moldau/core/result.hpp"
 #include "core/rt/owning_core.hpp"
 #include "core/rt/task.hpp"
 #include "core/rt/world.hpp"
+#include "moldau/core/bytes.hpp"
+#include "moldau/core/ids.hpp"
+#include "moldau/core/result.hpp"
 #include "server/storage/log_listener.hpp"
 #include "server/storage/log_options.hpp"
 #include "server/storage/offset_gate.hpp"

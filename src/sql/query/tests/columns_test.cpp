@@ -13,7 +13,7 @@ namespace moldau::sql {
 namespace {
 
 connect::value parsed(std::string_view json) {
-  return data::parse_json(json, data::json_fractions::decimal).value();
+  return values::parse_json(json, values::json_fractions::decimal).value();
 }
 
 /// `json` is an array of the sampled values.

@@ -17,7 +17,7 @@ std::optional<value> value_in(const cell& one) {
   if (one.kind == cell_kind::null) return value();
   if (one.kind == cell_kind::value) return one.value;
   if (one.kind == cell_kind::text) return value(one.text);
-  return data::parse_json(one.kind == cell_kind::json ? one.text : one.number.text, data::json_fractions::decimal)
+  return values::parse_json(one.kind == cell_kind::json ? one.text : one.number.text, values::json_fractions::decimal)
       .value();
 }
 
@@ -32,10 +32,10 @@ TEST(ColumnReader, EqualsTheReaderOnRandomJson) {
   std::mt19937 random(1);
   int shortcuts = 0;
   for (int i = 0; i < 8000; ++i) {
-    std::string text = data::random_json(random, 2);
-    if (i % 4 == 0) data::damage_json(random, text);
+    std::string text = values::random_json(random, 2);
+    if (i % 4 == 0) values::damage_json(random, text);
     const auto row = columns.read({.value = as_bytes(text)});
-    if (data::json_cursor in(text); in.take_value().empty() || !in.is_at_end()) ASSERT_FALSE(row) << text;
+    if (values::json_cursor in(text); in.take_value().empty() || !in.is_at_end()) ASSERT_FALSE(row) << text;
     const value whole = values.read({.value = as_bytes(text)}).value().content.value;
     if (whole.kind() != connect::value_kind::map) continue;
     ASSERT_TRUE(row) << text;
@@ -48,7 +48,7 @@ TEST(ColumnReader, EqualsTheReaderOnRandomJson) {
 }
 
 TEST(ColumnReader, OpensEnvelopesAndChangeEventsBetweenPlainRows) {
-  using enum data::row_operation;
+  using enum values::row_operation;
   column_reader columns({}, {"a"});
   for (const auto& [text, operation] :
        {std::pair(R"({"\u0061":7})", none), std::pair(R"({"schema":null,"payload":{"a":7}})", none),
@@ -73,7 +73,7 @@ TEST(AvroColumns, EqualTheWholeValueForEachFieldAlsoInDamagedData) {
   std::string intact;
   ASSERT_TRUE(writer.parsed().from_json(R"({"a":"ä","b":-3,"c":0.5,"d":"12.50","e":{"k":[1]},"f":"x","g":null,"h":1})",
                                         "", intact));
-  EXPECT_EQ(data::to_readable({}, writer.read(as_bytes(intact))->value)["h"].text(), "1970-01-01T00:00:00.000001Z");
+  EXPECT_EQ(values::to_readable({}, writer.read(as_bytes(intact))->value)["h"].text(), "1970-01-01T00:00:00.000001Z");
   std::mt19937 random(1);
   for (int i = 0; i < 4000; ++i) {
     const std::string name(1, static_cast<char>('a' + (i % 9)));
@@ -96,9 +96,9 @@ TEST(WriterSchema, KeepsProtobufsNanosecondsAndUnsignedNumbers) {
   std::string bytes;
   ASSERT_TRUE(writer.parsed().from_json(json, "", bytes));
   const auto got = writer.read(as_bytes(bytes)).value();
-  EXPECT_EQ(data::to_json(got.value), json);
+  EXPECT_EQ(values::to_json(got.value), json);
   EXPECT_EQ(got.schema, writer.shape());
-  EXPECT_EQ(data::logical_type_of(got.schema.field_type(0)).kind, data::logical_kind::instant);
+  EXPECT_EQ(values::logical_type_of(got.schema.field_type(0)).kind, values::logical_kind::instant);
 }
 
 TEST(WriterSchema, ReadsARecursiveSchemaWithoutAShape) {
@@ -107,7 +107,7 @@ TEST(WriterSchema, ReadsARecursiveSchemaWithoutAShape) {
       schema::parse_schema({.text = R"({"type":"record","name":"R","fields":[{"name":"next","type":["null","R"]}]})"})
           .value());
   EXPECT_FALSE(writer.shape());
-  EXPECT_EQ(data::to_json(writer.read(as_bytes(std::string_view("\2\0", 2))).value().value),
+  EXPECT_EQ(values::to_json(writer.read(as_bytes(std::string_view("\2\0", 2))).value().value),
             R"({"next":{"next":null}})");
 }
 
@@ -117,7 +117,7 @@ TEST(WriterSchema, AStructOrARecursiveFieldLeavesTheTypesOfTheOtherColumns) {
                               .value());
   std::string bytes;
   ASSERT_TRUE(writer.parsed().from_json(R"({"n":1,"more":{"a":[2,0.5,null]},"next":{"n":3}})", "", bytes));
-  EXPECT_EQ(data::to_json(writer.read_fields(as_bytes(bytes), nullptr).value().value),
+  EXPECT_EQ(values::to_json(writer.read_fields(as_bytes(bytes), nullptr).value().value),
             R"({"n":1,"more":{"a":[2,0.5,null]},"next":{"n":3,"more":null,"next":null}})");
   EXPECT_FALSE(writer.read(as_bytes(bytes)).value().schema);
 }
@@ -129,7 +129,7 @@ TEST(WriterSchema, GivesConnectorsARecordWithUndeclaredPropertiesWithoutASchema)
   EXPECT_TRUE(writer.read(as_bytes(R"({"day":1,"more":null})")).value().schema);
   const connect::typed_value got = writer.read(as_bytes(R"({"more":[0.1],"day":1})")).value();
   EXPECT_FALSE(got.schema);
-  EXPECT_EQ(data::to_json(got.value), R"({"day":"1970-01-02","more":[0.1]})");
+  EXPECT_EQ(values::to_json(got.value), R"({"day":"1970-01-02","more":[0.1]})");
 }
 
 }  // namespace

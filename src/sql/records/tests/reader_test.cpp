@@ -16,7 +16,7 @@ std::string form_and_json(reader& in, std::string_view bytes, form as = form::de
   const auto got = in.read_as(as, {.value = as_bytes(bytes)});
   if (!got) return got.error().message;
   return std::string(name_of(got->form)) + " " +
-         data::to_json(data::to_readable(got->content.schema, got->content.value));
+         values::to_json(values::to_readable(got->content.schema, got->content.value));
 }
 
 TEST(Reader, DetectsOnlyFormsThatCannotBeMistaken) {

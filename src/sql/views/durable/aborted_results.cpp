@@ -2,8 +2,8 @@
 
 #include <chrono>
 
-#include "sql/records/view_header.hpp"
 #include "sql/query/partition_reader.hpp"
+#include "sql/records/view_header.hpp"
 
 namespace moldau::views {
 

@@ -5,9 +5,9 @@
 #include <algorithm>
 #include <unordered_map>
 
-#include "sql/records/view_header.hpp"
 #include "sql/query/partition_reader.hpp"
 #include "sql/query/view_table.hpp"
+#include "sql/records/view_header.hpp"
 #include "sql/views/durable/aborted_results.hpp"
 #include "sql/views/durable/foreign_results.hpp"
 #include "sql/views/runner/input_windows.hpp"

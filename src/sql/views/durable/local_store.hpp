@@ -7,8 +7,8 @@
 #include <string_view>
 
 #include "sql/query/read_context.hpp"
-#include "streams/state/task_storage.hpp"
 #include "sql/views/state.hpp"
+#include "streams/state/task_storage.hpp"
 
 namespace moldau::views {
 

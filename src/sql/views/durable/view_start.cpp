@@ -3,9 +3,9 @@
 #include <algorithm>
 #include <utility>
 
-#include "sql/records/view_header.hpp"
 #include "sql/query/partition_reader.hpp"
 #include "sql/query/view_table.hpp"
+#include "sql/records/view_header.hpp"
 #include "sql/views/durable/committer.hpp"
 #include "sql/views/durable/durable_view.hpp"
 #include "sql/views/durable/status_writer.hpp"

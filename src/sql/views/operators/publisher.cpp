@@ -15,7 +15,7 @@ publisher::publisher(const operator_setup& setup) : planned_(setup.planned), cou
   std::string nulls;
   for (const view_column& column : planned_.columns) {
     all_columns_.push_back(all_columns_.size());
-    data::append_json_string(labels_.emplace_back(), column.name);
+    values::append_json_string(labels_.emplace_back(), column.name);
     labels_.back() += ':';
     nulls += fmt::format(", NULL::{} AS {}", column.type, sql::quote_name(column.name));
   }
@@ -30,7 +30,7 @@ std::string publisher::write_object(const sql::result_batch& values, std::size_t
   std::string text;
   for (const std::size_t column : columns) {
     text.append(text.empty() ? "{" : ",").append(labels_[column]);
-    if (const auto done = data::append_json(text, values[column].at(row)); !done)
+    if (const auto done = values::append_json(text, values[column].at(row)); !done)
       throw error{errc::invalid_record, done.error().message};
   }
   return text += '}';

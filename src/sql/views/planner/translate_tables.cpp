@@ -1,8 +1,8 @@
 #include <algorithm>
 
-#include "sql/records/view_header.hpp"
 #include "sql/query/names.hpp"
 #include "sql/query/topic_table.hpp"
+#include "sql/records/view_header.hpp"
 #include "sql/views/errors.hpp"
 #include "sql/views/planner/translator.hpp"
 

@@ -9,8 +9,8 @@
 #include "core/values/base64.hpp"
 #include "core/values/json.hpp"
 #include "core/values/logical_types.hpp"
-#include "sql/records/schema_history.hpp"
 #include "sql/query/inference.hpp"
+#include "sql/records/schema_history.hpp"
 
 // The structured bindings stop compiling when a struct gets a member, which must then be stored too.
 namespace moldau::views {
@@ -36,29 +36,29 @@ Enum parse_name(std::span<const std::string_view> names, const json& name) {
 /// The column's type restores what JSON loses. Only a time needs its schema, which gives the unit.
 json write_default(const connect::typed_value& from) {
   if (from.value.is_null()) return nullptr;
-  if (!sql::time_kind_of(data::logical_type_of(from.schema).kind))
-    return {{"json", data::to_json(data::to_readable(from.schema, from.value))}};
+  if (!sql::time_kind_of(values::logical_type_of(from.schema).kind))
+    return {{"json", values::to_json(values::to_readable(from.schema, from.value))}};
   const bool is_text = from.value.kind() == connect::value_kind::string;
-  return {{"json", data::to_json(is_text ? from.value : connect::value(from.value.integer()))},
+  return {{"json", values::to_json(is_text ? from.value : connect::value(from.value.integer()))},
           {"time", from.schema.name()},
           {"type", std::to_underlying(from.schema.type())},
-          {"is_utc", from.schema.parameter(data::utc_parameter).has_value()}};
+          {"is_utc", from.schema.parameter(values::utc_parameter).has_value()}};
 }
 
 connect::typed_value read_default(const json& from, sql::type_kind kind) {
   if (from.is_null()) return {};
   const connect::value parsed =
-      data::parse_json(from.at("json").get<std::string>(), data::json_fractions::decimal).value();
+      values::parse_json(from.at("json").get<std::string>(), values::json_fractions::decimal).value();
   if (from.contains("time")) {
     const connect::schema type =
         connect::schema::of(from.at("type").get<connect::schema_type>()).named(from.at("time").get<std::string>());
-    return {from.at("is_utc").get<bool>() ? type.parameter(data::utc_parameter, "true") : type, parsed};
+    return {from.at("is_utc").get<bool>() ? type.parameter(values::utc_parameter, "true") : type, parsed};
   }
   if (kind == sql::type_kind::float32 || kind == sql::type_kind::float64) {
     const double number = parsed.text().empty() ? parsed.number() : std::stod(std::string(parsed.text()));
     return {.value = kind == sql::type_kind::float32 ? connect::value(static_cast<float>(number)) : number};
   }
-  const auto bytes = kind == sql::type_kind::bytes ? data::from_base64(parsed.text()) : std::nullopt;
+  const auto bytes = kind == sql::type_kind::bytes ? values::from_base64(parsed.text()) : std::nullopt;
   return {.value = bytes ? connect::value::bytes(as_bytes(*bytes)) : parsed};
 }
 

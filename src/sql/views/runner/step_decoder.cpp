@@ -4,8 +4,8 @@
 
 #include <algorithm>
 
-#include "sql/records/view_header.hpp"
 #include "sql/query/inference.hpp"
+#include "sql/records/view_header.hpp"
 #include "sql/views/runner/value_kinds.hpp"
 
 namespace moldau::views {

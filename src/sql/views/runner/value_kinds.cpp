@@ -32,7 +32,7 @@ bool is_wrong_kind(const sql::column& type, const connect::value& one) {
 }  // namespace
 
 bool has_wrong_kind(const definition& of, std::string_view topic, const connect::typed_value& value) {
-  if (value.schema || value.value.kind() != connect::value_kind::map || data::is_change_event(value.value))
+  if (value.schema || value.value.kind() != connect::value_kind::map || values::is_change_event(value.value))
     return false;
   for (std::size_t i = 0; i < of.inputs.size(); ++i) {
     if (of.inputs[i].name != topic) continue;

@@ -71,7 +71,7 @@ class view_commands {
     MOLDAU_TRY(with_.printer.begin(names));
     for (std::vector<connect::value>& row : rows) {
       for (connect::value& cell : row) {
-        if (cell.kind() == connect::value_kind::int64 && with_.printer.wants_text()) cell = data::to_json(cell);
+        if (cell.kind() == connect::value_kind::int64 && with_.printer.wants_text()) cell = values::to_json(cell);
       }
       MOLDAU_TRY(with_.printer.write(row));
     }

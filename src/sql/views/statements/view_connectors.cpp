@@ -4,10 +4,10 @@
 
 #include <algorithm>
 
+#include "admin/operations/view_class.hpp"
 #include "connect/plain_trace.hpp"
 #include "core/values/percent_encoding.hpp"
 #include "moldau/connect/config.hpp"
-#include "admin/operations/view_class.hpp"
 
 namespace moldau::views {
 namespace {
@@ -15,7 +15,7 @@ namespace {
 using nlohmann::json;
 
 std::string view_connector_path(const view_connector& of) {
-  return "/connectors/" + data::percent_encode(of.name);
+  return "/connectors/" + values::percent_encode(of.name);
 }
 
 void read_view_status(const json& status, view_connector& to) {

@@ -12,8 +12,8 @@
 #include <thread>
 #include <utility>
 
-#include "moldau/client/admin.hpp"
 #include "core/rt/spawn.hpp"
+#include "moldau/client/admin.hpp"
 #include "streams/operators/join_lookups.hpp"
 #include "streams/runtime/application/application_impl.hpp"
 #include "streams/runtime/application/host_and_port.hpp"

@@ -13,9 +13,9 @@
 #include <vector>
 
 #include "core/config/property_parser.hpp"
+#include "core/rt/world.hpp"
 #include "moldau/client/io_thread.hpp"
 #include "moldau/streams/application.hpp"
-#include "core/rt/world.hpp"
 #include "streams/runtime/application/client_settings.hpp"
 #include "streams/runtime/application/host_and_port.hpp"
 

@@ -8,8 +8,8 @@
 #include <utility>
 #include <vector>
 
-#include "moldau/core/ids.hpp"
 #include "core/rt/world.hpp"
+#include "moldau/core/ids.hpp"
 #include "streams/runtime/checks/key_check.hpp"
 #include "streams/runtime/checks/key_placement.hpp"
 #include "streams/runtime/group/group_layout.hpp"

@@ -1,8 +1,8 @@
 #pragma once
 
+#include "core/rt/task.hpp"
 #include "moldau/client/admin.hpp"
 #include "moldau/streams/application.hpp"
-#include "core/rt/task.hpp"
 #include "streams/topology/plan.hpp"
 
 namespace moldau::streams {

@@ -1,8 +1,8 @@
 #pragma once
 
+#include "core/rt/task.hpp"
 #include "moldau/client/admin.hpp"
 #include "moldau/client/consumer.hpp"
-#include "core/rt/task.hpp"
 #include "streams/topology/plan.hpp"
 
 namespace moldau::streams {

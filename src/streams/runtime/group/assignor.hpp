@@ -10,9 +10,9 @@
 #include <string_view>
 #include <vector>
 
+#include "core/rt/world.hpp"
 #include "moldau/client/assignor.hpp"
 #include "moldau/streams/application.hpp"
-#include "core/rt/world.hpp"
 #include "streams/runtime/application/held_state.hpp"
 #include "streams/runtime/group/group_format.hpp"
 #include "streams/topology/plan.hpp"

@@ -8,9 +8,9 @@
 #include <string>
 #include <vector>
 
+#include "core/rt/task.hpp"
 #include "moldau/client/admin.hpp"
 #include "moldau/client/consumer.hpp"
-#include "core/rt/task.hpp"
 #include "streams/runtime/task/live_task.hpp"
 
 /// The checks between a task's local state and its changelogs, for active tasks and standbys alike.

@@ -7,8 +7,8 @@
 #include <string>
 #include <vector>
 
-#include "moldau/client/consumer.hpp"
 #include "core/rt/task.hpp"
+#include "moldau/client/consumer.hpp"
 #include "streams/runtime/restore/global_state.hpp"
 #include "streams/runtime/thread/sender.hpp"
 #include "streams/runtime/thread/thread_services.hpp"

@@ -6,8 +6,8 @@
 #include <string>
 #include <utility>
 
-#include "moldau/client/consumer.hpp"
 #include "core/rt/task.hpp"
+#include "moldau/client/consumer.hpp"
 #include "streams/runtime/thread/task_set.hpp"
 
 namespace moldau::streams {

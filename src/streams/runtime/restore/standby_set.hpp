@@ -10,10 +10,10 @@
 #include <string_view>
 #include <vector>
 
-#include "moldau/client/admin.hpp"
-#include "moldau/client/consumer.hpp"
 #include "core/rt/event.hpp"
 #include "core/rt/task.hpp"
+#include "moldau/client/admin.hpp"
+#include "moldau/client/consumer.hpp"
 #include "streams/runtime/group/assignor.hpp"
 #include "streams/runtime/restore/changelog_facts.hpp"
 #include "streams/runtime/task/live_task.hpp"

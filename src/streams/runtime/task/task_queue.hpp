@@ -7,8 +7,8 @@
 #include <optional>
 #include <utility>
 
-#include "moldau/client/consumer.hpp"
 #include "core/rt/world.hpp"
+#include "moldau/client/consumer.hpp"
 #include "streams/runtime/checks/key_check.hpp"
 #include "streams/runtime/checks/partition_check.hpp"
 #include "streams/runtime/task/task.hpp"

@@ -9,9 +9,9 @@
 #include <utility>
 #include <vector>
 
-#include "moldau/client/admin.hpp"
 #include "core/rt/event.hpp"
 #include "core/rt/task.hpp"
+#include "moldau/client/admin.hpp"
 #include "streams/runtime/thread/task_set.hpp"
 
 namespace moldau::streams {

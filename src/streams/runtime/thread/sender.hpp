@@ -11,11 +11,11 @@
 #include <string>
 #include <vector>
 
+#include "core/rt/task.hpp"
 #include "moldau/client/consumer.hpp"
 #include "moldau/client/producer.hpp"
 #include "moldau/client/transaction.hpp"
 #include "moldau/streams/application.hpp"
-#include "core/rt/task.hpp"
 #include "streams/runtime/task/task.hpp"
 #include "streams/runtime/thread/kept_record.hpp"
 

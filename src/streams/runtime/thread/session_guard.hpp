@@ -2,10 +2,10 @@
 
 #include <functional>
 
-#include "moldau/client/consumer.hpp"
 #include "core/rt/event.hpp"
 #include "core/rt/task.hpp"
 #include "core/rt/world.hpp"
+#include "moldau/client/consumer.hpp"
 
 namespace moldau::streams {
 

@@ -11,10 +11,10 @@
 #include <string_view>
 #include <vector>
 
-#include "moldau/client/admin.hpp"
-#include "moldau/client/consumer.hpp"
 #include "core/rt/spawn.hpp"
 #include "core/rt/task.hpp"
+#include "moldau/client/admin.hpp"
+#include "moldau/client/consumer.hpp"
 #include "streams/runtime/group/assignor.hpp"
 #include "streams/runtime/restore/restorer.hpp"
 #include "streams/runtime/restore/standby_set.hpp"

@@ -7,9 +7,9 @@
 #include <string>
 #include <vector>
 
+#include "core/rt/task.hpp"
 #include "moldau/client/admin.hpp"
 #include "moldau/client/consumer.hpp"
-#include "core/rt/task.hpp"
 #include "streams/runtime/group/assignor.hpp"
 #include "streams/runtime/restore/changelog_facts.hpp"
 #include "streams/runtime/restore/restorer.hpp"

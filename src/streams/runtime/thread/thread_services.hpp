@@ -8,8 +8,8 @@
 #include <string_view>
 #include <utility>
 
-#include "moldau/streams/application.hpp"
 #include "core/rt/world.hpp"
+#include "moldau/streams/application.hpp"
 #include "streams/runtime/application/client_settings.hpp"
 #include "streams/runtime/application/held_state.hpp"
 #include "streams/runtime/application/status_board.hpp"

@@ -174,7 +174,7 @@ rt::task<result<void>> table_loader::reach_ends(std::vector<ordered_input*> tabl
 
 rt::task<result<void>> table_loader::pass_stage(std::string stage, std::vector<ordered_input*> tables) {
   std::vector<topic_partition> partitions(static_cast<std::size_t>(with_.plan.inputs.at(stage).partitions));
-  for (std::int32_t number = 0; topic_partition & each : partitions) each = {stage, partition_id(number++)};
+  for (std::int32_t number = 0; topic_partition& each : partitions) each = {stage, partition_id(number++)};
   MOLDAU_CO_TRY_ASSIGN(const auto ends, co_await find_ends(partitions));
   MOLDAU_CO_TRY_ASSIGN(auto passed, co_await member_.beginning_offsets(partitions).within(load_request_timeout));
   MOLDAU_CO_TRY_ASSIGN(const auto commits, co_await member_.committed(partitions).within(load_request_timeout));

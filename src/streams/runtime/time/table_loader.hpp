@@ -6,9 +6,9 @@
 #include <string>
 #include <vector>
 
+#include "core/rt/task.hpp"
 #include "moldau/client/admin.hpp"
 #include "moldau/client/consumer.hpp"
-#include "core/rt/task.hpp"
 #include "streams/runtime/thread/task_set.hpp"
 #include "streams/runtime/thread/thread_services.hpp"
 

@@ -4,9 +4,9 @@
 #include <stop_token>
 #include <string>
 
+#include "core/rt/task.hpp"
 #include "moldau/client/admin.hpp"
 #include "moldau/client/consumer.hpp"
-#include "core/rt/task.hpp"
 #include "streams/runtime/topics/offset_metadata.hpp"
 #include "streams/topology/plan.hpp"
 

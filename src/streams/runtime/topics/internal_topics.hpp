@@ -3,10 +3,10 @@
 #include <memory>
 #include <stop_token>
 
+#include "core/rt/task.hpp"
 #include "moldau/client/admin.hpp"
 #include "moldau/client/consumer.hpp"
 #include "moldau/streams/application.hpp"
-#include "core/rt/task.hpp"
 #include "streams/topology/plan.hpp"
 
 namespace moldau::streams {

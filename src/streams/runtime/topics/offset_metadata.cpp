@@ -86,7 +86,7 @@ operator_times read_processor_entries(bytes_view from) {
 }
 
 offset_metadata decode_metadata(std::string_view text) {
-  const std::optional<std::string> decoded = data::from_base64(text);
+  const std::optional<std::string> decoded = values::from_base64(text);
   if (!decoded) return {};
   const bytes_view all = as_bytes(*decoded);
   if (all.size() < entry_count_at || all[0] > metadata_version) return {};
@@ -151,16 +151,16 @@ encoded_offset_metadata write_offset_metadata(std::int64_t partition_time_ms, co
     }
     if (!is_format) --omitted;
   }
-  return {.text = data::to_base64(out), .omitted_operators = omitted};
+  return {.text = values::to_base64(out), .omitted_operators = omitted};
 }
 
 offset_metadata read_offset_metadata(std::string_view text) {
   offset_metadata out = decode_metadata(text.substr(0, text.find(' ')));
-  out.accepts_state_loss = text.contains(data::state_loss_note);
+  out.accepts_state_loss = text.contains(values::state_loss_note);
   // The last reset counts, so that a wrong time can be corrected.
-  if (const std::size_t at = text.rfind(data::stream_time_note); at != std::string_view::npos) {
+  if (const std::size_t at = text.rfind(values::stream_time_note); at != std::string_view::npos) {
     std::int64_t time_ms = -1;
-    std::from_chars(text.data() + at + data::stream_time_note.size(), text.data() + text.size(), time_ms);
+    std::from_chars(text.data() + at + values::stream_time_note.size(), text.data() + text.size(), time_ms);
     rewind_times(out, std::max<std::int64_t>(time_ms, 0));
   }
   return out;

@@ -5,8 +5,8 @@
 #include <future>
 #include <string>
 
-#include "core/rt/spawn.hpp"
 #include "core/real_world/loop_thread.hpp"
+#include "core/rt/spawn.hpp"
 
 namespace moldau::testing {
 namespace {
@@ -31,7 +31,7 @@ TEST(FakeBroker, MayBeStoppedWhileItAnswers) {
   const std::string address = cluster.bootstrap_servers().front();
   const auto port = static_cast<std::uint16_t>(std::stoi(address.substr(address.rfind(':') + 1)));
   std::promise<std::size_t> came;
-  const auto client = rt_asio::start_loop_thread({});
+  const auto client = real_world::start_loop_thread({});
   client->world().post([&] {
     rt::spawn([](rt::world& on, std::uint16_t at, std::promise<std::size_t>& to) -> rt::task<void> {
       to.set_value(co_await ask(on, at));

@@ -5,11 +5,11 @@
 #include <ranges>
 #include <utility>
 
-#include "core/values/json.hpp"
 #include "core/schema/definitions.hpp"
 #include "core/schema/formats/avro_connect.hpp"
 #include "core/schema/formats/avro_decimals.hpp"
 #include "core/schema/formats/formats.hpp"
+#include "core/values/json.hpp"
 
 namespace moldau::schema {
 
@@ -267,7 +267,7 @@ class avro_schema_writer {
 result<std::string> write_avro_schema(const connect::schema& shape, const connect_options& options, bool shares_names) {
   if (!shape) return std::string(anything_schema);
   MOLDAU_TRY_ASSIGN(const value json, avro_schema_writer(options, shares_names).write(shape));
-  return data::to_json(json);
+  return values::to_json(json);
 }
 
 }  // namespace

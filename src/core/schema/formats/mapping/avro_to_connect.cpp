@@ -4,7 +4,6 @@
 #include <tuple>
 #include <utility>
 
-#include "core/values/logical_types.hpp"
 #include "core/schema/definitions.hpp"
 #include "core/schema/formats/avro_connect.hpp"
 #include "core/schema/formats/avro_decimals.hpp"
@@ -12,6 +11,7 @@
 #include "core/schema/formats/formats.hpp"
 #include "core/schema/formats/text_budget.hpp"
 #include "core/schema/original_names.hpp"
+#include "core/values/logical_types.hpp"
 
 namespace moldau::schema::avro {
 
@@ -197,7 +197,7 @@ void describe_exact_time(const type& of, schema_parts& into) {
   for (const auto& [logical, name] : names) {
     if (logical != of.properties["logicalType"].text()) continue;
     into.name = "io.debezium.time." + std::string(name);
-    if (logical.starts_with("timestamp")) into.parameters.emplace_back(data::utc_parameter, "true");
+    if (logical.starts_with("timestamp")) into.parameters.emplace_back(values::utc_parameter, "true");
   }
 }
 

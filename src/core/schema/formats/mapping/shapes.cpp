@@ -3,12 +3,12 @@
 #include <cstdlib>
 #include <utility>
 
-#include "core/values/java_text.hpp"
-#include "moldau/connect/decimal.hpp"
 #include "core/schema/definitions.hpp"
 #include "core/schema/formats/exact_values.hpp"
 #include "core/schema/formats/formats.hpp"
 #include "core/schema/limits.hpp"
+#include "core/values/java_text.hpp"
+#include "moldau/connect/decimal.hpp"
 
 namespace moldau::schema {
 
@@ -54,7 +54,7 @@ result<value> rescaled(const value& decimal, std::int32_t scale) {
   if (decimal.scale() == scale) return decimal;
   constexpr std::size_t bytes_max = 4096;
   if (decimal.bytes().size() <= bytes_max) {
-    if (auto exact = connect::parse_decimal(data::java_decimal(decimal), scale)) return exact;
+    if (auto exact = connect::parse_decimal(values::java_decimal(decimal), scale)) return exact;
   }
   return invalid_data(fmt::format("a decimal doesn't fit the scale {}", scale));
 }
@@ -78,7 +78,7 @@ value parameters_json(const connect::schema& shape) {
 
 void read_parameters(const value& json, connect::schema_parts& into) {
   for (std::size_t i = 0; i < json.map_size(); ++i) {
-    into.parameters.emplace_back(json.map_key(i).text(), data::java_text(json.map_value(i)));
+    into.parameters.emplace_back(json.map_key(i).text(), values::java_text(json.map_value(i)));
   }
 }
 
