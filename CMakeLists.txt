@@ -1,9 +1,6 @@
-# moldau's own build needs CMake 4.4, which cmake/requirements checks. A project that includes moldau may use an older one.
-cmake_minimum_required(VERSION 3.25...4.4)
-if(POLICY CMP0167)
-  # Only CMake's own FindBoost finds a Boost that consists of headers, such as conda-forge's or an unpacked one.
-  cmake_policy(SET CMP0167 OLD)
-endif()
+cmake_minimum_required(VERSION 4.4)
+# Only CMake's own FindBoost finds a Boost that consists of headers, such as conda-forge's or an unpacked one.
+cmake_policy(SET CMP0167 OLD)
 file(STRINGS ${CMAKE_CURRENT_SOURCE_DIR}/src/core/base/release.hpp release REGEX " release = ")
 string(REGEX MATCH "[0-9]+\\.[0-9]+\\.[0-9]+" release "${release}")
 project(moldau VERSION ${release} LANGUAGES CXX)

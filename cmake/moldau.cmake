@@ -11,8 +11,8 @@ if(MOLDAU_TESTS)
 endif()
 
 if(PROJECT_IS_TOP_LEVEL)
-  add_compile_options(-Wall -Wextra -Wpedantic -Wshadow -Wnon-virtual-dtor -Wno-missing-field-initializers
-                      $<$<CXX_COMPILER_ID:Clang>:-Wno-missing-designated-field-initializers>)
+  add_compile_options(-Wall -Wextra -Wpedantic $<$<CXX_COMPILER_ID:GNU>:-Wshadow=local> -Wnon-virtual-dtor
+                      -Wno-missing-field-initializers)
   add_link_options(-fuse-ld=lld)
   # `dev` tells the compiler cache to ignore -Xclang options, so it would confuse these objects with others.
   if(CMAKE_CXX_FLAGS MATCHES "-Xclang")

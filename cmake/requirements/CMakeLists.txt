@@ -1,29 +1,13 @@
-# Refuses a CMake, compiler or Boost that is too old, and names all missing libraries at once. Imported targets stay in
+# Refuses a compiler or Boost that is too old, and names all missing libraries at once. Imported targets stay in
 # this folder: each folder finds its own packages again, except RE2, Protobuf and yaml-cpp.
 
-if(CMAKE_VERSION VERSION_LESS 4.4)
-  message(FATAL_ERROR "moldau needs CMake 4.4 or later, and ${CMAKE_COMMAND} is ${CMAKE_VERSION}.")
-endif()
-
-# tools/compile/compilers.py has the same rules. GCC, up to version 16 at least, evaluates a co_await that short-circuiting
-# should skip. Only the libraries of cmake/subproject.cmake avoid such statements.
-if(NOT CMAKE_CXX_COMPILER_ID STREQUAL Clang OR CMAKE_CXX_COMPILER_VERSION VERSION_LESS 19)
-  message(FATAL_ERROR "moldau needs clang 19 or later, and ${CMAKE_CXX_COMPILER} is "
+# tools/compile/compilers.py has the same rule. Clang builds only the fuzzers.
+if(NOT MOLDAU_FUZZ AND (NOT CMAKE_CXX_COMPILER_ID STREQUAL GNU OR CMAKE_CXX_COMPILER_VERSION VERSION_LESS 16))
+  message(FATAL_ERROR "moldau needs GCC 16 or later, and ${CMAKE_CXX_COMPILER} is "
                       "${CMAKE_CXX_COMPILER_ID} ${CMAKE_CXX_COMPILER_VERSION}.")
 endif()
 
 set(missing "")
-
-include(CheckCXXSourceCompiles)
-if(NOT MOLDAU_HAS_LIBSTDCXX)
-  unset(MOLDAU_HAS_LIBSTDCXX CACHE)
-endif()
-set(CMAKE_REQUIRED_QUIET ON)
-set(CMAKE_TRY_COMPILE_TARGET_TYPE STATIC_LIBRARY)
-check_cxx_source_compiles("#include <version>\nstatic_assert(_GLIBCXX_RELEASE >= 12);" MOLDAU_HAS_LIBSTDCXX)
-if(NOT MOLDAU_HAS_LIBSTDCXX)
-  string(APPEND missing "\n  libstdc++ 12 or later, as the compiler's standard library")
-endif()
 
 find_package(Boost 1.81 QUIET)
 if(NOT Boost_FOUND)

@@ -11,7 +11,7 @@ bool deadlines::may_wait() {
   return world_ == nullptr || !is_own_thread_();
 }
 
-std::uint64_t deadlines::call_after(std::chrono::nanoseconds time, move_only_function<void()> what) {
+std::uint64_t deadlines::call_after(std::chrono::nanoseconds time, std::move_only_function<void()> what) {
   const std::lock_guard held(mutex_);
   const std::uint64_t number = next_number_++;
   if (world_ == nullptr) return number;
@@ -21,7 +21,7 @@ std::uint64_t deadlines::call_after(std::chrono::nanoseconds time, move_only_fun
 }
 
 void deadlines::forget(std::uint64_t number) {
-  move_only_function<void()> dropped;
+  std::move_only_function<void()> dropped;
   const std::lock_guard held(mutex_);
   const auto found = waiting_.find(number);
   if (found == waiting_.end()) return;
@@ -29,7 +29,7 @@ void deadlines::forget(std::uint64_t number) {
   waiting_.erase(found);
 }
 
-void deadlines::post(move_only_function<void()> what) {
+void deadlines::post(std::move_only_function<void()> what) {
   const std::lock_guard held(mutex_);
   if (world_ != nullptr) world_->post(std::move(what));
 }
@@ -72,7 +72,7 @@ rt::task<void> deadlines::wait(std::shared_ptr<deadlines> self, rt::world& world
 
 void deadlines::run_due(rt::world& world) {
   const rt::time_point now = world.now();
-  std::vector<move_only_function<void()>> due;
+  std::vector<std::move_only_function<void()>> due;
   {
     const std::lock_guard held(mutex_);
     while (!by_time_.empty() && by_time_.begin()->first <= now) {

@@ -21,10 +21,10 @@ class deadlines final : public detail::client_thread, public std::enable_shared_
       : world_(&world), is_own_thread_(std::move(is_own_thread)) {}
 
   [[nodiscard]] bool may_wait() override;
-  std::uint64_t call_after(std::chrono::nanoseconds time, move_only_function<void()> what) override;
+  std::uint64_t call_after(std::chrono::nanoseconds time, std::move_only_function<void()> what) override;
   void forget(std::uint64_t number) override;
   /// Runs `what` on the client's thread, if there still is one. Any thread, at any time.
-  void post(move_only_function<void()> what);
+  void post(std::move_only_function<void()> what);
   /// The world is about to go: no deadline comes any more. Any thread.
   void detach();
 
@@ -39,7 +39,7 @@ class deadlines final : public detail::client_thread, public std::enable_shared_
   rt::world* world_;
   std::function<bool()> is_own_thread_;
   std::uint64_t next_number_ = 1;
-  std::map<std::uint64_t, move_only_function<void()>> waiting_;
+  std::map<std::uint64_t, std::move_only_function<void()>> waiting_;
 
   /// The rest belongs to the client's thread. Numbers that were forgotten stay until their time or the next tidying.
   std::multimap<rt::time_point, std::uint64_t> by_time_;

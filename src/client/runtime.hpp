@@ -54,7 +54,7 @@ class runtime {
   /// Runs what it is called with on the client's thread, or not at all once that has gone: for what others keep, and
   /// may call on any thread and at any time.
   [[nodiscard]] auto way_home() const {
-    return [home = deadlines_](move_only_function<void()> what) { home->post(std::move(what)); };
+    return [home = deadlines_](std::move_only_function<void()> what) { home->post(std::move(what)); };
   }
 
   template <typename T>

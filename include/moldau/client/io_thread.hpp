@@ -29,11 +29,8 @@ class MOLDAU_API io_thread final : public executor {
   [[nodiscard]] static std::shared_ptr<io_thread> start(std::function<void(log_severity, std::string_view)> log = {});
   ~io_thread() override;
 
-  // With libstdc++ 16, `work` is another type with the same layout. The labels keep the library's symbols.
-  void post(work what) override __asm__("_ZN6moldau6client9io_thread4postESt18move_only_functionIJFvvEEE");
-  void post_at(time_point at, work what) override __asm__(
-      "_ZN6moldau6client9io_thread7post_atENSt6chrono10time_pointINS2_3_V212steady_clockENS2_8durationIlSt5ratioILl1ELl"
-      "1000000000EEEEEESt18move_only_functionIJFvvEEE");
+  void post(work what) override;
+  void post_at(time_point at, work what) override;
   [[nodiscard]] time_point now() const override;
   /// Whether the caller runs on this thread.
   [[nodiscard]] bool is_this_thread() const;

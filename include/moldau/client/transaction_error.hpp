@@ -47,11 +47,9 @@ class [[nodiscard]] transaction_call {
   transaction_call within(std::chrono::duration<Rep, Period> time) && {
     return {std::move(inner_).within(time), may_commit_};
   }
-#ifdef __cpp_lib_jthread
   transaction_call stopped_by(const std::stop_token& token) && {
     return {std::move(inner_).stopped_by(token), may_commit_};
   }
-#endif
 
   [[nodiscard]] transaction_result<T> get() { return flatten(inner_.get(), may_commit_); }
   /// Calls `handler` with the `transaction_result<T>`.

@@ -13,7 +13,6 @@
 
 #include "moldau/core/async_state.hpp"
 #include "moldau/core/executor.hpp"
-#include "moldau/core/move_only_function.hpp"
 #include "moldau/core/result.hpp"
 
 namespace moldau {
@@ -60,14 +59,11 @@ class [[nodiscard]] async {
     state_->end_after(detail::wait_time(time));
     return std::move(*this);
   }
-#ifdef __cpp_lib_jthread
-  /// Fails the call with `errc::cancelled` when the token's source is asked to stop. libc++ 19 has `std::stop_token`
-  /// only with `-fexperimental-library`.
+  /// Fails the call with `errc::cancelled` when the token's source is asked to stop.
   async stopped_by(const std::stop_token& token) && {
     state_->end_with(token);
     return std::move(*this);
   }
-#endif
   /// Fails the call with `errc::cancelled` now, if its value hasn't come: whoever waits for it is told, and what it
   /// asked for isn't tried again.
   void cancel() { state_->cancel(); }
@@ -92,7 +88,7 @@ class [[nodiscard]] async {
   /// Calls `handler` with the `result<T>`.
   template <typename Handler>
   void then(Handler handler) && {
-    move_only_function<void()> call = [state = state_, handler = std::move(handler)]() mutable {
+    std::move_only_function<void()> call = [state = state_, handler = std::move(handler)]() mutable {
       handler(state->take());
     };
     if (!state_->when_set(call)) call();
@@ -113,7 +109,7 @@ class [[nodiscard]] async {
       bool await_suspend(std::coroutine_handle<> waiting) {
         // Once it is kept, another thread may resume this frame: nothing here may be touched behind that.
         waits = true;
-        move_only_function<void()> resume = [waiting] { waiting.resume(); };
+        std::move_only_function<void()> resume = [waiting] { waiting.resume(); };
         const auto alive = state;
         if (alive->when_set(resume)) return true;
         waits = false;
@@ -194,7 +190,7 @@ class promise {
   }
   [[nodiscard]] call_token token() const { return call_token(detail::counted<detail::async_base>(state_.get())); }
   /// Called, on any thread, when the caller cancels or its deadline passes.
-  void on_cancel(move_only_function<void()> what) const { state_->on_cancel(std::move(what)); }
+  void on_cancel(std::move_only_function<void()> what) const { state_->on_cancel(std::move(what)); }
 
  private:
   detail::counted<detail::async_state<T>> state_;

@@ -14,7 +14,6 @@
 
 #include "moldau/core/executor.hpp"
 #include "moldau/core/export.hpp"
-#include "moldau/core/move_only_function.hpp"
 #include "moldau/core/result.hpp"
 
 /// What `async` and `promise` are made of; not for use by itself.
@@ -64,7 +63,7 @@ class MOLDAU_API client_thread {
   /// False on that thread itself.
   [[nodiscard]] virtual bool may_wait() = 0;
   /// Calls `what` on that thread after that time, unless `forget` is called with the number before. Any thread.
-  virtual std::uint64_t call_after(std::chrono::nanoseconds time, move_only_function<void()> what) = 0;
+  virtual std::uint64_t call_after(std::chrono::nanoseconds time, std::move_only_function<void()> what) = 0;
   virtual void forget(std::uint64_t number) = 0;
 };
 
@@ -106,7 +105,7 @@ class MOLDAU_API async_base {
 
   /// Takes `next` to be run once the value is there; false, and it isn't taken, if that is so already. In a simulation
   /// it is let go of where no promise is left.
-  bool when_set(move_only_function<void()>& next) {
+  bool when_set(std::move_only_function<void()>& next) {
     const std::lock_guard held(mutex_);
     if (is_set_) return false;
     // Kept, it would hold this state for good: nobody is left who could set it.
@@ -130,7 +129,7 @@ class MOLDAU_API async_base {
   void expire() {
     give_up({errc::timed_out, "the call's deadline has passed; whether it was carried out isn't known"});
   }
-  void on_cancel(move_only_function<void()> what) {
+  void on_cancel(std::move_only_function<void()> what) {
     const std::lock_guard held(mutex_);
     if (!is_set_) limits().on_cancel = std::move(what);
   }
@@ -146,28 +145,22 @@ class MOLDAU_API async_base {
     held.unlock();
     home_->forget(number);
   }
-#ifdef __cpp_lib_jthread
   void end_with(const std::stop_token& token) {
     if (is_set()) return;
     auto watch = std::make_unique<stop_watch>(token, stopper{counted<async_base>(this)});
     const std::lock_guard held(mutex_);
     if (!is_set_) limits().watches.push_back(std::move(watch));
   }
-#endif
 
  protected:
   struct stopper {
     counted<async_base> of;
     void operator()() const { of->cancel(); }
   };
-#ifdef __cpp_lib_jthread
   using stop_watch = std::stop_callback<stopper>;
-#else
-  struct stop_watch {};
-#endif
   /// What only calls have that somebody limits.
   struct call_limits {
-    move_only_function<void()> on_cancel;
+    std::move_only_function<void()> on_cancel;
     std::vector<std::uint64_t> deadlines;
     std::vector<std::unique_ptr<stop_watch>> watches;
   };
@@ -218,7 +211,7 @@ class MOLDAU_API async_base {
     if (!limits_) limits_ = std::make_unique<call_limits>();
     return *limits_;
   }
-  [[nodiscard]] move_only_function<void()> take_next() {
+  [[nodiscard]] std::move_only_function<void()> take_next() {
     const std::lock_guard held(mutex_);
     return std::exchange(next_, nullptr);
   }
@@ -226,7 +219,7 @@ class MOLDAU_API async_base {
     if (auto next = take_next()) next();
   }
   void give_up(error why) {
-    move_only_function<void()> tell;
+    std::move_only_function<void()> tell;
     {
       const std::lock_guard held(mutex_);
       if (is_set_) return;
@@ -242,7 +235,7 @@ class MOLDAU_API async_base {
   const bool fails_when_abandoned_;
   bool is_set_ = false;
   std::condition_variable ready_;
-  move_only_function<void()> next_;
+  std::move_only_function<void()> next_;
   std::unique_ptr<call_limits> limits_;
 };
 

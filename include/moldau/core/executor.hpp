@@ -4,7 +4,6 @@
 #include <functional>
 
 #include "moldau/core/export.hpp"
-#include "moldau/core/move_only_function.hpp"
 
 namespace moldau {
 
@@ -22,7 +21,7 @@ namespace moldau {
 ///     auto p = client::producer::make({.client = {.bootstrap_servers = servers, .handlers = &here}}).value();
 class MOLDAU_API executor {
  public:
-  using work = move_only_function<void()>;
+  using work = std::move_only_function<void()>;
   /// A point on a clock that never goes back; only differences mean anything.
   using time_point = std::chrono::time_point<std::chrono::steady_clock, std::chrono::nanoseconds>;
 

@@ -71,7 +71,7 @@ class std::bad_expected_access<E> : public std::bad_expected_access<void> {
   auto tmp = (expr);                                                 \
   if (!tmp) [[unlikely]]                                             \
     return std::unexpected<::moldau::error>(std::move(tmp).error()); \
-  decl = MOLDAU_MOVE_VALUE(tmp)
+  decl = *std::move(tmp)
 
 /// `MOLDAU_TRY` inside a coroutine.
 #define MOLDAU_CO_TRY(expr)                                                      \
@@ -86,14 +86,4 @@ class std::bad_expected_access<E> : public std::bad_expected_access<void> {
   auto tmp = (expr);                                                    \
   if (!tmp) [[unlikely]]                                                \
     co_return std::unexpected<::moldau::error>(std::move(tmp).error()); \
-  decl = MOLDAU_MOVE_VALUE(tmp)
-
-// Where a range loop doesn't keep all its temporaries alive, a temporary result returns its value instead of a
-// reference. MOLDAU_MOVE_VALUE is a reference either way: the declared variable may be a view of the value.
-#if __cpp_range_based_for < 202211L
-#include "moldau/core/owning_result.hpp"
-/// A helper of `MOLDAU_TRY_ASSIGN`: moves the value out of a result.
-#define MOLDAU_MOVE_VALUE(from) std::move(*from)
-#else
-#define MOLDAU_MOVE_VALUE(from) *std::move(from)
-#endif
+  decl = *std::move(tmp)

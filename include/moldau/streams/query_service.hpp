@@ -12,7 +12,6 @@
 #include "moldau/core/async.hpp"
 #include "moldau/core/bytes.hpp"
 #include "moldau/core/export.hpp"
-#include "moldau/core/move_only_function.hpp"
 #include "moldau/streams/query_types.hpp"
 #include "moldau/streams/values.hpp"
 
@@ -50,7 +49,7 @@ struct raw_row {
 };
 
 using raw_page = page<raw_row>;
-using raw_page_handler = move_only_function<void(result<raw_page>)>;
+using raw_page_handler = std::move_only_function<void(result<raw_page>)>;
 /// Takes the number of partitions.
 using partition_chooser = std::function<partition_id(std::int32_t)>;
 

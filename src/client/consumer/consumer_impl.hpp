@@ -367,7 +367,7 @@ class consumer::impl final : public group_user,
 
   // consumer_listener.cpp
   [[nodiscard]] static bool is_heard(const rebalance_listener& by, group_news::kind what);
-  [[nodiscard]] move_only_function<void()> call_for(group_news& news) const;
+  [[nodiscard]] std::move_only_function<void()> call_for(group_news& news) const;
   void note(group_news::kind what, std::vector<topic_partition> which);
   rt::task<void> tell(group_news::kind what, std::vector<topic_partition> which);
   void tell_next();

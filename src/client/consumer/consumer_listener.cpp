@@ -77,7 +77,7 @@ void consumer::impl::attend(rt::time_point until) {
 }
 
 /// The listener's part of it, with all that it needs: it runs wherever the application wants it.
-move_only_function<void()> consumer::impl::call_for(group_news& news) const {
+std::move_only_function<void()> consumer::impl::call_for(group_news& news) const {
   const auto simple = [&](const rebalance_listener::told& whom) {
     return [whom, which = std::move(news.which)] { whom(which); };
   };

@@ -19,7 +19,7 @@ class outside_listener final : public detail::client_thread {
       : owner_(owner), home_(std::move(home)) {}
 
   bool may_wait() override { return !listener_scope::is_active(owner_) && home_->may_wait(); }
-  std::uint64_t call_after(std::chrono::nanoseconds time, move_only_function<void()> what) override {
+  std::uint64_t call_after(std::chrono::nanoseconds time, std::move_only_function<void()> what) override {
     return home_->call_after(time, std::move(what));
   }
   void forget(std::uint64_t number) override { home_->forget(number); }

@@ -65,7 +65,7 @@ bool query_thread::may_wait() {
   return is_real_ && !never_waiting_.contains(std::this_thread::get_id()) && !(thread_ && thread_->is_this_thread());
 }
 
-std::uint64_t query_thread::call_after(std::chrono::nanoseconds time, move_only_function<void()> what) {
+std::uint64_t query_thread::call_after(std::chrono::nanoseconds time, std::move_only_function<void()> what) {
   std::uint64_t number = 0;
   {
     const std::lock_guard held(mutex_);

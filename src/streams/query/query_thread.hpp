@@ -31,7 +31,7 @@ class query_thread final : public moldau::detail::client_thread, public std::ena
   void close();
 
   [[nodiscard]] bool may_wait() override;
-  std::uint64_t call_after(std::chrono::nanoseconds time, move_only_function<void()> what) override;
+  std::uint64_t call_after(std::chrono::nanoseconds time, std::move_only_function<void()> what) override;
   void forget(std::uint64_t number) override;
 
  private:
