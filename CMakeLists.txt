@@ -15,7 +15,7 @@ set(CMAKE_POSITION_INDEPENDENT_CODE ON)
 
 option(MOLDAU_TESTS "Build the tests" ${PROJECT_IS_TOP_LEVEL})
 option(MOLDAU_FUZZ "Build the libFuzzer targets (clang, with sanitizers)" OFF)
-option(MOLDAU_QUICK_SANITIZERS "With clang's sanitizers: optimise libraries for size, and trap on undefined behaviour" OFF)
+option(MOLDAU_QUICK_SANITIZERS "With sanitizers: optimise libraries a little, and trap on undefined behaviour" OFF)
 set(MOLDAU_SANITIZE "" CACHE STRING "Sanitizers, as -fsanitize= takes them")
 
 if(NOT PROJECT_IS_TOP_LEVEL)

@@ -25,7 +25,7 @@ def seconds_by_folder(times: str) -> dict[str, float]:
     folders: dict[str, float] = defaultdict(float)
     for words in map(str.split, times.splitlines()):
         folder = words[words.index("-o") + 1].partition("CMakeFiles/")[0].rstrip("/")
-        folders[folder or "precompiled headers"] += float(words[0]) + float(words[1])
+        folders[folder] += float(words[0]) + float(words[1])
     return folders
 
 

@@ -10,15 +10,24 @@ if(MOLDAU_TESTS)
   include(GoogleTest)
 endif()
 
+if(MOLDAU_FUZZ)
+  # Clang builds the fuzzers, with GCC's standard library.
+  execute_process(COMMAND g++ -print-libgcc-file-name OUTPUT_VARIABLE libgcc COMMAND_ERROR_IS_FATAL ANY)
+  cmake_path(GET libgcc PARENT_PATH gcc)
+  add_compile_options(--gcc-install-dir=${gcc} -fsanitize=fuzzer-no-link -w)
+  add_link_options(--gcc-install-dir=${gcc})
+  set(toolchain_options --gcc-install-dir=${gcc})
+endif()
 if(PROJECT_IS_TOP_LEVEL)
-  add_compile_options(-Wall -Wextra -Wpedantic $<$<CXX_COMPILER_ID:GNU>:-Wshadow=local> -Wnon-virtual-dtor
-                      -Wno-missing-field-initializers)
+  add_compile_options(-Wall -Wextra -Wpedantic -Wshadow=local -Wnon-virtual-dtor -Wno-missing-field-initializers)
   add_link_options(-fuse-ld=lld)
-  # `dev` tells the compiler cache to ignore -Xclang options, so it would confuse these objects with others.
-  if(CMAKE_CXX_FLAGS MATCHES "-Xclang")
-    set(CMAKE_CXX_COMPILER_LAUNCHER "")
-  endif()
-  # Clang is about a tenth faster with this allocator, and a twentieth more with huge pages.
+  # Programs in the build folder load the compiler's libstdc++, which may be newer than the system's.
+  execute_process(COMMAND ${CMAKE_CXX_COMPILER} ${toolchain_options} -print-file-name=libstdc++.so.6
+                  OUTPUT_VARIABLE runtime OUTPUT_STRIP_TRAILING_WHITESPACE COMMAND_ERROR_IS_FATAL ANY)
+  cmake_path(GET runtime PARENT_PATH runtime)
+  file(REAL_PATH "${runtime}" MOLDAU_CXX_RUNTIME)
+  list(APPEND CMAKE_BUILD_RPATH ${MOLDAU_CXX_RUNTIME})
+  # The compiler is faster with this allocator, and with huge pages.
   find_file(MOLDAU_COMPILER_ALLOCATOR libjemalloc.so.2 PATHS /usr/lib/${CMAKE_LIBRARY_ARCHITECTURE} NO_DEFAULT_PATH)
   if(MOLDAU_COMPILER_ALLOCATOR)
     list(PREPEND CMAKE_CXX_COMPILER_LAUNCHER env LD_PRELOAD=${MOLDAU_COMPILER_ALLOCATOR} MALLOC_CONF=thp:always)
@@ -27,7 +36,7 @@ else()
   # The other project's warnings, and its -Werror, are meant for its own code.
   add_compile_options(-w)
 endif()
-# Only declarations with MOLDAU_API leave a shared library. One setting for all targets, so the precompiled headers fit.
+# Only declarations with MOLDAU_API leave a shared library.
 set(CMAKE_CXX_VISIBILITY_PRESET hidden)
 set(CMAKE_VISIBILITY_INLINES_HIDDEN ON)
 add_compile_options(-fno-omit-frame-pointer)
@@ -47,10 +56,9 @@ if(MOLDAU_SANITIZE)
 endif()
 if(MOLDAU_SANITIZE MATCHES undefined AND MOLDAU_QUICK_SANITIZERS)
   # Descriptions of the checks would be relocated at each start of a program. A trap is reported as SIGILL with its stack.
-  file(RELATIVE_PATH ignored ${PROJECT_BINARY_DIR} ${CMAKE_CURRENT_LIST_DIR}/sanitizers.ignore)
-  add_compile_options(-fsanitize-trap=undefined -fsanitize-ignorelist=${ignored})
-  # The address sanitizer finds the faults of these two checks, which would add a third to the compile time.
-  add_compile_options(-fno-sanitize=null,object-size)
+  add_compile_options(-fsanitize-trap=undefined)
+  # The address sanitizer finds the faults of these checks, which would add much to the compile time.
+  add_compile_options(-fno-sanitize=null,object-size,vptr)
   # The optimised build reports the same warnings.
   add_compile_options(-w)
 endif()
@@ -58,25 +66,14 @@ endif()
 # unoptimised: it is large, and runs little.
 set(MOLDAU_LIBRARY_OPTIONS)
 if(MOLDAU_QUICK_SANITIZERS)
-  set(MOLDAU_LIBRARY_OPTIONS -O1 -mllvm=-force-attribute=minsize -mllvm=-force-attribute=optsize)
-  # Instructions and registers are chosen as without optimisation.
-  list(APPEND MOLDAU_LIBRARY_OPTIONS -mllvm=-fast-isel -mllvm=-optimize-regalloc=0 -mllvm=-regalloc=fast
-       -mllvm=-disable-cgp -mllvm=-disable-branch-fold -mllvm=-disable-block-placement -mllvm=-disable-machine-cse
-       -mllvm=-disable-machine-sink -mllvm=-disable-machine-licm -mllvm=-disable-copyprop -mllvm=-disable-peephole)
+  set(MOLDAU_LIBRARY_OPTIONS -Og)
 endif()
-if(MOLDAU_FUZZ)
-  add_compile_options(-fsanitize=fuzzer-no-link)
-endif()
-include(${CMAKE_CURRENT_LIST_DIR}/precompiled.cmake)
 include(${CMAKE_CURRENT_LIST_DIR}/unity.cmake)
 include(${CMAKE_CURRENT_LIST_DIR}/tests.cmake)
 
-# moldau_compile(library ...): compiles a library's sources with the precompiled header, grouped as moldau_group_sources says.
+# moldau_compile(library ...): compiles a library's sources in groups, as moldau_group_sources says.
 function(moldau_compile target)
   target_compile_options(${target} PRIVATE ${MOLDAU_LIBRARY_OPTIONS})
-  if(MOLDAU_PRECOMPILE)
-    target_precompile_headers(${target} REUSE_FROM precompiled_library)
-  endif()
   moldau_group_sources(${target} ${ARGN})
 endfunction()
 

@@ -107,9 +107,6 @@ function(moldau_test name)
   if(arg_KIND STREQUAL interop)
     list(APPEND arg_PACKAGES test_java)
   endif()
-  if(MOLDAU_SANITIZE AND arg_NEEDS)
-    list(APPEND arg_PACKAGES test_sanitizers)
-  endif()
   # The sanitized build is much slower in the simulator, and repeats the optimised build's first seeds.
   if(MOLDAU_SANITIZE AND arg_KIND STREQUAL sim)
     set(arg_SLOW TRUE)
@@ -202,19 +199,12 @@ function(moldau_write_test_list)
   endforeach()
 endfunction()
 
-# moldau_test_code(target... [SIMULATOR|PRECOMPILED]): code that only tests run. The optimised build doesn't optimise it, since
-# compiling takes longer than running it. SIMULATOR marks code that runs for many seeds, which gets -O1. PRECOMPILED
-# gives a program the precompiled header; examples do without, so that they show their own includes.
+# moldau_test_code(target... [SIMULATOR]): code that only tests run. The optimised build doesn't optimise it, since
+# compiling takes longer than running it. SIMULATOR marks code that runs for many seeds, which gets -Og.
 function(moldau_test_code)
-  cmake_parse_arguments(arg "SIMULATOR;PRECOMPILED" "" "" ${ARGN})
+  cmake_parse_arguments(arg "SIMULATOR" "" "" ${ARGN})
   foreach(target IN LISTS arg_UNPARSED_ARGUMENTS)
-    target_compile_options(${target} PRIVATE "$<$<CONFIG:Release>:-O$<BOOL:${arg_SIMULATOR}>;-g0>")
-    # In a group, one test's variables shadow another's constants.
-    target_compile_options(${target} PRIVATE $<$<BOOL:${MOLDAU_UNITY}>:-Wno-shadow>)
-    if(arg_PRECOMPILED AND MOLDAU_PRECOMPILE)
-      target_link_libraries(${target} PRIVATE GTest::gmock fmt::fmt)
-      target_precompile_headers(${target} REUSE_FROM precompiled_test)
-    endif()
+    target_compile_options(${target} PRIVATE "$<$<CONFIG:Release>:-O$<IF:$<BOOL:${arg_SIMULATOR}>,g,0>;-g0>")
   endforeach()
 endfunction()
 
@@ -240,11 +230,10 @@ function(moldau_test_program name)
   endif()
   add_executable(${name}_tests ${arg_SOURCES})
   target_link_libraries(${name}_tests PRIVATE ${arg_DEPS} GTest::gmock GTest::gtest_main)
-  if(arg_KIND STREQUAL sim AND CMAKE_BUILD_TYPE STREQUAL Release)
-    # Clang refuses a precompiled header that was made without optimisation.
+  if(arg_KIND STREQUAL sim)
     moldau_test_code(${name}_tests SIMULATOR)
   else()
-    moldau_test_code(${name}_tests PRECOMPILED)
+    moldau_test_code(${name}_tests)
   endif()
   moldau_group_sources(${name}_tests ALONE ${arg_ALONE})
   if(NOT arg_SHARDS)

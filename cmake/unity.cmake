@@ -2,16 +2,15 @@
 # holds neighbours in the order of their paths, which tend to use the same ones. The includes are relative, so that the
 # compiler cache serves every checkout.
 #
-# Names in the anonymous namespaces of one target must therefore differ. The preset `debug` compiles each source by itself
-# and without precompiled headers: it finds one that forgets an include, and is the quickest after a small edit.
+# Names in the anonymous namespaces of one target must therefore differ. The preset `debug` compiles each source by itself,
+# and so finds one that forgets an include. It is also the quickest after a small edit.
 option(MOLDAU_UNITY "Compile sources of a target in groups" OFF)
 set(MOLDAU_GROUP_SIZE 32)
 
-# Cold code is off the path of records: administration, settings, recovery, the tool. Optimising it for size takes less
-# than half of the time. -Oz would do the same, but can't use the precompiled header of -O2.
+# Cold code is off the path of records: administration, settings, recovery, the tool. Optimising it for size is quicker.
 set(MOLDAU_COLD_OPTIONS)
-if(CMAKE_BUILD_TYPE STREQUAL Release AND CMAKE_CXX_COMPILER_ID STREQUAL Clang AND PROJECT_IS_TOP_LEVEL)
-  set(MOLDAU_COLD_OPTIONS -O1 -mllvm=-force-attribute=minsize -mllvm=-force-attribute=optsize)
+if(CMAKE_BUILD_TYPE STREQUAL Release AND PROJECT_IS_TOP_LEVEL)
+  set(MOLDAU_COLD_OPTIONS -Os)
 endif()
 
 # moldau_grouped(out name SIZE n ALONE a.cpp b.cpp SOURCES ...): what to compile in place of SOURCES, up to SIZE of them in a

@@ -17,7 +17,7 @@ if(NOT MOLDAU_SANITIZE)
   moldau_test(tools.release_parts KIND tools UNITTEST tests.soak.test_parts ENVIRONMENT MOLDAU_BUILD=${PROJECT_BINARY_DIR})
   # Slow, so that ./dev test needn't install the linters.
   moldau_test(tools.gcc_coroutines KIND tools SLOW UNITTEST tools.lint.tests.test_gcc_coroutines READS .
-              PACKAGES test_gcc test_lint)
+              PACKAGES test_lint)
   # Slow, because it downloads actionlint.
   moldau_test(tools.workflows KIND tools SLOW PYTHON -m tools.lint.workflows)
 endif()

@@ -16,7 +16,6 @@ target_link_libraries(moldau_app_start PUBLIC moldau_app_common moldau_broker mo
                       PRIVATE spdlog::spdlog nlohmann_json::nlohmann_json)
 moldau_compile(moldau_app_start COLD .)
 target_sources(moldau_app_start PRIVATE ${CMAKE_CURRENT_BINARY_DIR}/version.cpp)
-set_source_files_properties(${CMAKE_CURRENT_BINARY_DIR}/version.cpp PROPERTIES SKIP_PRECOMPILE_HEADERS ON)
 
 # It runs before everything else, including a sanitizer's set-up, and on any processor.
 add_library(moldau_cpu_check OBJECT cpu_check.cpp)

@@ -46,8 +46,7 @@ else()
   string(APPEND missing "\n  pkg-config")
 endif()
 
-# Not by pkg-config: its -pthread doesn't fit the precompiled headers, and since RE2 depends on Abseil, pkgconf 1.8 is very
-# slow to list its libraries.
+# Not by pkg-config: since RE2 depends on Abseil, pkgconf 1.8 is very slow to list its libraries.
 find_library(MOLDAU_RE2_LIBRARY re2)
 find_path(MOLDAU_RE2_INCLUDE_DIR re2/re2.h)
 if(NOT MOLDAU_RE2_LIBRARY OR NOT MOLDAU_RE2_INCLUDE_DIR)

@@ -147,8 +147,8 @@ void network::connect(std::shared_ptr<connecting> attempt, std::int64_t timeout_
     answer(attempt, fail(errc::timed_out, fmt::format("{}: no answer", attempt->to.to_string())));
   });
   const host_index from = attempt->from;
-  queue_.at(queue_.now() + latency(from, routes_.resolve(attempt->to.host, from)), owner,
-            [this, a = std::move(attempt)] { try_connect(a); });
+  const auto arrival = queue_.now() + latency(from, routes_.resolve(attempt->to.host, from));
+  queue_.at(arrival, owner, [this, a = std::move(attempt)] { try_connect(a); });
 }
 
 void network::answer(const std::shared_ptr<connecting>& attempt, result<std::unique_ptr<rt::connection>> with) {

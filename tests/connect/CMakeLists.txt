@@ -5,8 +5,7 @@ endif()
 moldau_test_program(connect_worker SOURCES ${sources} DEPS moldau_connect moldau_client_factory moldau_fake_broker_factory
                     SHARDS 2)
 
-moldau_test(connect.template KIND unit PYTHON template_test.py ${CMAKE_SOURCE_DIR} READS connectors/example TIMEOUT 300
-            PACKAGES test_gcc)
+moldau_test(connect.template KIND unit PYTHON template_test.py ${CMAKE_SOURCE_DIR} READS connectors/example TIMEOUT 300)
 
 # Workers of their own processes, beside Kafka's or killed.
 set(common PROGRAM TIMEOUT 300 ENVIRONMENT ASAN_OPTIONS=quarantine_size_mb=4)

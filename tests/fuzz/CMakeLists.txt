@@ -23,7 +23,7 @@ function(moldau_fuzz name)
     return()
   endif()
   target_link_libraries(${name}_fuzz PRIVATE fuzz_replay)
-  moldau_test_code(${name}_fuzz PRECOMPILED)
+  moldau_test_code(${name}_fuzz)
   # With this limit, an allocation from an unchecked length stands out.
   moldau_test(fuzz.${name} PART ${arg_PART} KIND fuzz COMMAND ${name}_fuzz ${CMAKE_CURRENT_SOURCE_DIR}/corpus/${name}
               READS tests/fuzz/corpus/${name} ENVIRONMENT ASAN_OPTIONS=max_allocation_size_mb=256 TIMEOUT 300)

@@ -6,7 +6,7 @@ endif()
 file(GLOB interop_client_sources CONFIGURE_DEPENDS clients/moldau/*.cpp)
 add_executable(interop_client ${interop_client_sources})
 target_link_libraries(interop_client PRIVATE moldau_client_factory fmt::fmt Threads::Threads)
-moldau_test_code(interop_client PRECOMPILED)
+moldau_test_code(interop_client)
 moldau_group_sources(interop_client)
 
 # Real clients against the broker. They are installed into ~/.cache/moldau/peers.

@@ -110,7 +110,10 @@ class transaction_workload {
     ++writers_;
     while (!writers_stop_) {
       producer by = producer::make(writing_as(id)).value();
-      while (!writers_stop_ && co_await write_one(by)) co_await pause(500);
+      while (!writers_stop_) {
+        if (!co_await write_one(by)) break;
+        co_await pause(500);
+      }
       static_cast<void>(co_await by.close());
       co_await pause(3'000);
     }

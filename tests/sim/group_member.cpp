@@ -127,8 +127,8 @@ rt::task<bool> group_member::stay(rt::duration time) {
   const rt::time_point end = context_.world.now() + time;
   rt::time_point heard = context_.world.now();
   while (context_.world.now() < end) {
-    const bool fine =
-        (session_.connected() || co_await session_.connect()) && co_await (is_member_ ? heartbeat() : join());
+    const bool is_connected = session_.connected() || co_await session_.connect();
+    const bool fine = is_connected && co_await (is_member_ ? heartbeat() : join());
     if (fine) heard = context_.world.now();
     if (context_.world.now() > heard + patience) co_return false;
     co_await context_.world.sleep_for(std::chrono::seconds(1));
@@ -161,7 +161,7 @@ rt::task<bool> group_member::step() {
         topic_, partition_id(static_cast<std::int32_t>(context_.below(static_cast<std::uint64_t>(partitions_))))};
     co_return (co_await ask_committed(context_, session_, ledger_, group_, any)).answered;
   }
-  co_return owned_.empty() ? co_await heartbeat() : co_await commit();
+  co_return co_await (owned_.empty() ? heartbeat() : commit());
 }
 
 bool group_member::takes(errc code, std::string_view what) {
@@ -195,7 +195,8 @@ rt::task<bool> group_member::join() {
   }
   if (!takes(answer.error_code, "JoinGroup")) co_return answer.error_code == errc::member_id_required;
   generation_ = answer.generation_id;
-  co_return co_await sync(answer) && co_await take_over();
+  if (!co_await sync(answer)) co_return false;
+  co_return co_await take_over();
 }
 
 rt::task<bool> group_member::sync(const protocol::join_group_response& joined) {

@@ -106,7 +106,8 @@ rt::task<void> keyed_reader::run() {
 
 rt::task<bool> keyed_reader::read_all(bool all_is_compacted) {
   const rt::time_point deadline = context_.world.now() + patience;
-  while (!session_.connected() || !co_await pass(all_is_compacted)) {
+  while (true) {
+    if (session_.connected() && co_await pass(all_is_compacted)) break;
     if (context_.world.now() > deadline) co_return false;
     co_await context_.pause(backoff_ms);
     static_cast<void>(co_await session_.connect());

@@ -61,7 +61,8 @@ idempotent_producer::idempotent_producer(client_context& context, std::string na
 
 rt::task<void> idempotent_producer::run() {
   while (!context_.stopping || !pending_.empty()) {
-    if (!co_await prepare() || !co_await send_all() || !co_await receive_one()) {
+    const bool has_sent = co_await prepare() && co_await send_all();
+    if (!has_sent || !co_await receive_one()) {
       session_.close();
       for (pending_batch& batch : pending_) batch.sent = false;
       co_await context_.pause(backoff_ms);

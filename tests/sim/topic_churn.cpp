@@ -106,7 +106,8 @@ rt::task<bool> topic_churn::check_all() {
   const rt::time_point deadline = context_.world.now() + patience;
   for (std::uint64_t slot = 0; slot < generations_.size(); ++slot) {
     const std::string name = name_of(slot);
-    while (!session_.connected() || !co_await look(name)) {
+    while (true) {
+      if (session_.connected() && co_await look(name)) break;
       if (context_.world.now() > deadline) co_return false;
       co_await context_.pause(backoff_ms);
       static_cast<void>(co_await session_.connect());

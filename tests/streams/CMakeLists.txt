@@ -4,7 +4,7 @@ foreach(program word_count seen_numbers store_rows timed_visits)
   add_executable(streams_${program} ${program}.cpp)
   target_include_directories(streams_${program} PRIVATE ${CMAKE_SOURCE_DIR})
   target_link_libraries(streams_${program} PRIVATE moldau_streams moldau_client_factory)
-  moldau_test_code(streams_${program} PRECOMPILED)
+  moldau_test_code(streams_${program})
   list(APPEND applications streams_${program})
 endforeach()
 
@@ -12,7 +12,7 @@ endforeach()
 add_executable(streams_counted_records counted_records.cpp)
 target_include_directories(streams_counted_records PRIVATE ${CMAKE_SOURCE_DIR})
 target_link_libraries(streams_counted_records PRIVATE moldau_streams moldau_client_factory)
-moldau_test_code(streams_counted_records PRECOMPILED)
+moldau_test_code(streams_counted_records)
 
 moldau_test(streams.wrong_types KIND unit PYTHON test_wrong_types.py ENVIRONMENT MOLDAU_CXX=${CMAKE_CXX_COMPILER}
             READS src/streams TIMEOUT 200)

@@ -2,7 +2,7 @@
 file(GLOB sources CONFIGURE_DEPENDS *.cpp)
 add_executable(view_queries_tests ${sources})
 target_link_libraries(view_queries_tests PRIVATE moldau_views moldau_client_factory GTest::gmock GTest::gtest_main)
-moldau_test_code(view_queries_tests PRECOMPILED)
+moldau_test_code(view_queries_tests)
 moldau_group_sources(view_queries_tests)
 set(common KIND unit SLOW NEEDS sql_engine)
 # With sanitizers, a query takes about eight processor seconds, so that build runs only the first seeds.

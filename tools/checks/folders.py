@@ -59,10 +59,14 @@ def choose_compiler(build: Path) -> tuple[str, bool]:
     """The compiler's path, and whether the folder has it already. A folder keeps its compiler unless CXX names another."""
     cached = cached_value(build, "CMAKE_CXX_COMPILER")
     cached = cached and shutil.which(cached)
+    if build.name == "fuzz":
+        clang = shutil.which(compilers.FUZZ_COMPILER) or compilers.FUZZ_COMPILER
+        return clang, clang == cached
     # CMake takes this variable only for a new folder.
     if os.environ.get("CMAKE_TOOLCHAIN_FILE") and not cached_value(build, "CMAKE_TOOLCHAIN_FILE"):
         cached = None
-    if cached and not os.environ.get("CXX") and (build / "build.ninja").exists():
+    kept = compilers.identify(cached) if cached else None
+    if cached and kept and kept.is_usable and not os.environ.get("CXX") and (build / "build.ninja").exists():
         return cached, True
     compiler = compilers.check_programs()
     return compiler.path, compiler.path == cached

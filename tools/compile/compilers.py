@@ -1,4 +1,4 @@
-"""Finds the C++ compiler: the one that CXX names, or else a clang on the PATH."""
+"""Finds the C++ compiler: the one that CXX names, or else a GCC on the PATH."""
 
 import os
 import re
@@ -8,12 +8,11 @@ import sys
 from dataclasses import dataclass
 from pathlib import Path
 
-# The presets name this compiler, and all checks run with it.
-TESTED = "clang++-19"
-# cmake/requirements/CMakeLists.txt has the same rules.
-OLDEST_CLANG = 19
-NEEDED = f"clang {OLDEST_CLANG} or later"
-GCC_FAULT = "GCC, up to version 16 at least, runs a co_await that a condition should skip"
+# cmake/requirements/CMakeLists.txt has the same rule.
+OLDEST_GCC = 16
+NEEDED = f"GCC {OLDEST_GCC} or later"
+# GCC has no libFuzzer.
+FUZZ_COMPILER = "clang++-22"
 
 
 @dataclass(frozen=True)
@@ -24,7 +23,7 @@ class Compiler:
 
     @property
     def is_usable(self) -> bool:
-        return self.family == "clang" and self.version >= OLDEST_CLANG
+        return self.family == "GCC" and self.version >= OLDEST_GCC
 
     def __str__(self) -> str:
         return f"{self.path} is {self.family} {self.version}"
@@ -51,9 +50,9 @@ def requested(name: str) -> Compiler | None:
     if path is None:
         problem = f"there is no program '{name}'. Options belong in CXXFLAGS."
     elif compiler is None:
-        problem = f"'{name}' isn't clang, and moldau needs {NEEDED}."
+        problem = f"'{name}' isn't GCC, and moldau needs {NEEDED}."
     else:
-        problem = f"{compiler}, and moldau needs {NEEDED}." + (f" {GCC_FAULT}." if compiler.family == "GCC" else "")
+        problem = f"{compiler}, and moldau needs {NEEDED}."
     print(f"dev: warning: CXX isn't used: {problem}", file=sys.stderr)
     return None
 
@@ -61,7 +60,7 @@ def requested(name: str) -> Compiler | None:
 def installed() -> list[Compiler]:
     """The compilers on the PATH, the newest first."""
     names = {path.name for folder in os.get_exec_path() for path in Path(folder).glob("*++*")
-             if re.fullmatch(r"clang\+\+(-\d+)?|c\+\+", path.name)}
+             if re.fullmatch(r"g\+\+(-\d+)?|c\+\+", path.name)}
     paths = filter(None, map(shutil.which, sorted(names, reverse=True)))
     found = filter(None, map(identify, paths))
     return sorted(found, key=lambda one: -one.version)
@@ -71,8 +70,6 @@ def best() -> Compiler | None:
     """The compiler for a new build folder; None if none is usable."""
     if (name := os.environ.get("CXX")) and (compiler := requested(name)):
         return compiler
-    if path := shutil.which(TESTED):
-        return Compiler(path, "clang", 19)
     return next((one for one in installed() if one.is_usable), None)
 
 

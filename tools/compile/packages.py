@@ -9,15 +9,11 @@ import shutil
 import sys
 from pathlib import Path
 
-from tools.compile import compilers
 from tools.compile.compilers import output
 
 LISTS = Path(__file__).resolve().parents[1] / "packages"
-COMPILER_PACKAGES = ("clang-19", "lld-19", "llvm-19")
 BOOST_PACKAGE = "libboost1.81-dev"
 OLDEST_BOOST = 108100
-# The compilers and runtimes of these lists don't fit conda-forge's libraries.
-DEBIAN_TOOLCHAIN_LISTS = ("test_gcc.txt", "test_libcxx.txt", "test_sanitizers.txt")
 SYSTEM_PREFIXES = ("/usr/local", "/usr")
 
 
@@ -33,8 +29,8 @@ def installed_among(names: list[str]) -> set[str]:
 
 
 def is_usable(name: str) -> bool:
-    """Whether all packages of this list are installed, and fit the build's toolchain."""
-    if not shutil.which("dpkg-query") or (name in DEBIAN_TOOLCHAIN_LISTS and os.environ.get("MOLDAU_CONDA") == "yes"):
+    """Whether all packages of this list are installed."""
+    if not shutil.which("dpkg-query"):
         return False
     return all(installed_among(line) for line in read_list(name))
 
@@ -54,14 +50,8 @@ def has_boost() -> bool:
 
 
 def build_packages() -> list[list[str]]:
-    """build.txt without the compiler and Boost, if this system has its own."""
-    lines = read_list("build.txt")
-    compiler = compilers.best()
-    if compiler and Path(compiler.path).name != compilers.TESTED:
-        lines = [line for line in lines if line[0] not in COMPILER_PACKAGES]
-        if not compilers.has_lld(compiler):
-            lines.append([f"lld-{compiler.version}", "lld"])
-    return [line for line in lines if line[0] != BOOST_PACKAGE or not has_boost()]
+    """build.txt without Boost, if this system has its own."""
+    return [line for line in read_list("build.txt") if line[0] != BOOST_PACKAGE or not has_boost()]
 
 
 def choose(lines: list[list[str]]) -> list[str]:

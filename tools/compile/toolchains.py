@@ -1,12 +1,14 @@
 """Installs the named toolchains into build/toolchains, unless the PATH has the required version or a later one.
 
-`./dev` puts build/toolchains/bin on the PATH. Every build needs CMake. Only the longer checks and the benchmarks need the
-others, so that `./dev up` and `./dev test` work on a bare Debian 12.
+`./dev` puts build/toolchains/bin on the PATH. Every build needs GCC and CMake. Only the longer checks and the benchmarks
+need the others. `./dev` installs Python itself.
 """
 
 import fcntl
 import hashlib
+import platform
 import re
+import shlex
 import shutil
 import subprocess
 import sys
@@ -16,6 +18,8 @@ from collections.abc import Callable
 from functools import partial
 from pathlib import Path
 from typing import NamedTuple
+
+from tools.compile import compilers
 
 HOME = Path(__file__).resolve().parents[2] / "build" / "toolchains"
 MAVEN_ARTIFACT = "org.apache.maven:apache-maven:3.10.3:tar.gz:bin"
@@ -40,10 +44,24 @@ def install_cmake(folder: Path, version: str) -> Path:
 
 def install_from_conda(package: str, folder: Path, version: str) -> Path:
     if not shutil.which("micromamba"):
-        raise OSError("micromamba isn't on the PATH")
+        raise OSError("micromamba isn't on the PATH. Install either of the two")
     subprocess.run(["micromamba", "create", "--quiet", "--yes", "--prefix", folder, "--override-channels",
                     "--channel", "conda-forge", f"{package}={version}"], check=True)
     return folder / "bin"
+
+
+def install_gcc(folder: Path, version: str) -> Path:
+    """conda-forge's compiler, in scripts that make it use the system's C library and the system's other libraries."""
+    programs = install_from_conda("gxx_impl_linux-" + ("64" if platform.machine() == "x86_64" else "aarch64"), folder, version)
+    runtime = next(folder.glob("lib/gcc/*/*/specs")).parent
+    # This file would make every program load conda-forge's zlib too.
+    (runtime / "specs").unlink()
+    options = shlex.join(["--sysroot=/", f"-Wl,-rpath,{runtime}"])
+    for name in ("g++", "gcc"):
+        compiler = shlex.quote(str(programs / f"{platform.machine()}-conda-linux-gnu-{name}"))
+        (programs / name).write_text(f'#!/bin/sh\nexec {compiler} {options} "$@"\n')
+        (programs / name).chmod(0o755)
+    return programs
 
 
 def install_maven(folder: Path, _version: str) -> Path:
@@ -61,7 +79,7 @@ def install_maven(folder: Path, _version: str) -> Path:
 
 TOOLCHAINS = {
     "CMake": Toolchain("4.4", ("cmake", "cpack", "ctest"), install_cmake),
-    "Python": Toolchain("3.15", ("python3",), partial(install_from_conda, "python")),
+    "GCC": Toolchain(str(compilers.OLDEST_GCC), ("g++", "gcc"), install_gcc),
     "Java": Toolchain("25", ("javac", "java", "jar", "jcmd", "keytool"), partial(install_from_conda, "openjdk")),
     "Maven": Toolchain("3.10", ("mvn",), install_maven),
     "Node.js": Toolchain("26", ("node", "npm"), partial(install_from_conda, "nodejs")),
@@ -104,7 +122,7 @@ def install(name: str, toolchain: Toolchain) -> None:
 
 def ensure(name: str) -> None:
     toolchain = TOOLCHAINS[name]
-    if is_available(toolchain):
+    if is_available(toolchain) or (name == "GCC" and compilers.best()):
         return
     (HOME / "bin").mkdir(parents=True, exist_ok=True)
     with (HOME / ".lock").open("w") as lock:

@@ -35,7 +35,7 @@ def new_files(root: Path, suffix: str) -> list[Path]:
 def git(root: Path, *words: str) -> list[str] | None:
     """The lines that git prints; None if it fails."""
     done = subprocess.run(["git", "-c", "core.quotePath=false", *words], cwd=root, capture_output=True, text=True,
-                          check=False)
+                          errors="replace", check=False)
     return done.stdout.splitlines() if done.returncode == 0 else None
 
 
@@ -53,7 +53,10 @@ def changed_since(root: Path, commit: str | None) -> set[Path] | None:
     """The files that differ from `commit` or have left older.txt. None means all: the rules differ, or git can't tell."""
     if commit is None:
         return None
-    differing = git(root, "diff", "--name-only", "--no-renames", commit, "--")
+    # A move, and the includes that it changes, give the linters nothing new to read.
+    patch = git(root, "diff", "--find-renames", "-l0", "--unified=0", "--no-prefix", "-I^#include ", commit, "--",
+                "*.cpp", "*.hpp", "*.query", *RULES)
+    differing = patch and [line.removeprefix("+++ ").rstrip() for line in patch if line.startswith("+++ ")]
     untracked = git(root, "ls-files", "--others", "--exclude-standard")
     older = git(root, "show", f"{commit}:{OLDER}")
     if differing is None or untracked is None or older is None or set(RULES) & set(differing):

@@ -9,7 +9,7 @@ from .groups import ROOT
 
 
 def main() -> int:
-    rules = (ROOT / ".clang-format").read_bytes() + subprocess.check_output(["clang-format-19", "--version"])
+    rules = (ROOT / ".clang-format").read_bytes() + subprocess.check_output(["clang-format-22", "--version"])
     passed = cache_folder("formatted")
     # The name counts, since it decides the order of includes.
     records = {path: passed / hashlib.sha256(rules + bytes(path.relative_to(ROOT)) + path.read_bytes()).hexdigest()
@@ -18,8 +18,8 @@ def main() -> int:
     if not files:
         return 0
     if sys.argv[1:] == ["--write"]:
-        return subprocess.run(["clang-format-19", "-i", *files], check=False).returncode
-    if subprocess.run(["clang-format-19", "--dry-run", "-Werror", *files], check=False).returncode != 0:
+        return subprocess.run(["clang-format-22", "-i", *files], check=False).returncode
+    if subprocess.run(["clang-format-22", "--dry-run", "-Werror", *files], check=False).returncode != 0:
         print("./dev fmt formats these sources")
         return 1
     for path in files:

@@ -1,5 +1,6 @@
 """Gives the linters the wanted sources with their compiler flags, in the groups that the build compiles together."""
 
+import functools
 import hashlib
 import json
 import os
@@ -17,18 +18,29 @@ class Group(NamedTuple):
     members: list[Path]
 
 
+@functools.cache
+def find_gcc_folder(compiler: str) -> Path:
+    return Path(subprocess.check_output([compiler, "-print-libgcc-file-name"], text=True)).parent.resolve()
+
+
+def translate_for_clang(compiler: str, flags: list[str]) -> list[str]:
+    """The linters get GCC's flags, and its standard library."""
+    return [*flags, f"--gcc-install-dir={find_gcc_folder(compiler)}", "-Wno-unknown-warning-option",
+            "-Wno-missing-designated-field-initializers"]
+
+
 def read_groups(build: Path) -> list[Group]:
     found: dict[Path, Group] = {}
     for entry in json.loads((build / "compile_commands.json").read_text()):
-        words = re.sub(r"-Xclang \S+| -o \S+| -c \S+$|-fsanitize\S*|-fno-sanitize\S*", "", entry["command"]).split()
-        compilers = [number for number, word in enumerate(words) if "clang++" in word]
+        words = re.sub(r" -o \S+| -c \S+$|-fsanitize\S*|-fno-sanitize\S*", "", entry["command"]).split()
+        compilers = [number for number, word in enumerate(words) if "++" in Path(word).name and not word.startswith("-")]
         file = Path(entry["directory"], entry["file"]).resolve()
         members = [file]
         if file.is_relative_to(build) and file.exists():
             members = [(file.parent / name).resolve() for name in re.findall(r'#include "([^"]+)"', file.read_text())]
         members = [member for member in members if member.suffix == ".cpp" and not member.is_relative_to(build)]
         if compilers and members:
-            found[file] = Group(file, words[compilers[0] + 1:], members)
+            found[file] = Group(file, translate_for_clang(words[compilers[0]], words[compilers[0] + 1:]), members)
     return list(found.values())
 
 
@@ -51,7 +63,7 @@ def narrow(groups: list[Group], wanted: set[Path], folder: Path) -> list[Group]:
 
 def digest(group: Group, build: Path, rules: bytes) -> str | None:
     """Names a clean result; None if the group can't be preprocessed. Comments count, since NOLINT is one."""
-    done = subprocess.run(["clang++-19", *group.flags, "-E", "-P", "-C", group.file], cwd=build, capture_output=True,
+    done = subprocess.run(["clang++-22", *group.flags, "-E", "-P", "-C", group.file], cwd=build, capture_output=True,
                           check=False)
     # __FILE__ and the flags name the checkout, and another checkout must find the result too.
     text = (done.stdout + " ".join(group.flags).encode()).replace(bytes(ROOT), b"")

@@ -1,7 +1,7 @@
 """Lints the C++ that has changed since the last commit that passed: python3 -m tools.lint.lint --build FOLDER
 
 clang-tidy reads sources as the build folder's compile_commands.json has them, and reports on the files that older.txt
-doesn't name. gcc12_coroutines.py is the second linter. A clean result is kept until the preprocessed text changes.
+doesn't name. coroutines.py is the second linter. A clean result is kept until the preprocessed text changes.
 """
 
 import argparse
@@ -12,7 +12,7 @@ import sys
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-from . import changes, gcc12_coroutines
+from . import changes, coroutines
 from .groups import ROOT, Group, digest, narrow, read_groups
 
 
@@ -23,7 +23,7 @@ def run_clang_tidy(group: Group, reported: list[Path], build: Path, again: bool)
     key = digest(group, build, (ROOT / ".clang-tidy").read_bytes() + lines.encode())
     if key and not again and (changes.cache_folder("results") / key).exists():
         return ""
-    done = subprocess.run(["clang-tidy-19", "--quiet", f"--config-file={ROOT}/.clang-tidy", "--header-filter=.*",
+    done = subprocess.run(["clang-tidy-22", "--quiet", f"--config-file={ROOT}/.clang-tidy", "--header-filter=.*",
                            f"--line-filter={lines}", str(group.file), "--", *group.flags],
                           cwd=build, capture_output=True, text=True, errors="replace", check=False)
     if done.returncode != 0:
@@ -43,15 +43,15 @@ def lint(build: Path, changed: set[Path] | None, named: set[Path], again: bool) 
     # A new source is also read when its own, older header changes.
     sources = compiled & (wanted | new & {path.with_suffix(".cpp") for path in changed or () if path.suffix == ".hpp"})
     sources = includes.cover((path for path in wanted if path.suffix == ".hpp"), sources, compiled)
-    coroutines = gcc12_coroutines.affected_sources(changed, includes)
-    print(f"clang-tidy reads {len(sources)} sources, and the check for GCC 12 {len(coroutines)}", flush=True)
+    awaiting = coroutines.affected_sources(changed, includes, compiled)
+    print(f"clang-tidy reads {len(sources)} sources, and the check of co_await {len(awaiting)}", flush=True)
     with ThreadPoolExecutor(int(os.environ.get("MOLDAU_JOBS") or os.cpu_count() or 1)) as pool:
         results = []
         for group in narrow(groups, sources, build / "lint_groups"):
             reported = new & set(group.members).union(*map(includes.of, group.members))
             results.append(pool.submit(run_clang_tidy, group, sorted(reported), build, again))
-        results += [pool.submit(gcc12_coroutines.check_group, group, build, again)
-                    for group in narrow(groups, coroutines, build / "lint_groups")]
+        results += [pool.submit(coroutines.check_group, group, build, again)
+                    for group in narrow(groups, awaiting, build / "lint_groups")]
         return [text for result in results if (text := result.result())]
 
 

@@ -15,7 +15,7 @@ from pathlib import Path
 from tools import pidfd
 
 ROOT = Path(__file__).resolve().parents[2]
-PROJECT = f"""cmake_minimum_required(VERSION 3.25)
+PROJECT = f"""cmake_minimum_required(VERSION 4.4)
 project(fake LANGUAGES NONE)
 enable_testing()
 include("{ROOT}/cmake/tests.cmake")
@@ -82,11 +82,14 @@ class Runner(unittest.TestCase):
         self.assertEqual(["good"], self.runs())
 
     def test_tests_whose_packages_are_missing_are_left_out_and_named(self) -> None:
-        self.register('fake(setup "echo setup >>runs" SETUP thing PACKAGES test_gcc)', 'fake(good "echo good >>runs")',
+        self.register('fake(setup "echo setup >>runs" SETUP thing PACKAGES test_mqtt)', 'fake(good "echo good >>runs")',
                       'fake(dependant "echo dependant >>runs" REQUIRES thing)')
-        self.assertIn("No test remains", self.check(2, "--installed-only", "dependant", MOLDAU_CONDA="yes"))
-        self.assertIn("CI=true forbids", self.check(2, "--installed-only", MOLDAU_CONDA="yes", CI="true"))
-        self.assertIn("test_gcc.txt: setup, dependant\n", self.check(0, "--installed-only", MOLDAU_CONDA="yes"))
+        # With this program, no Debian package counts as installed.
+        (self.folder / "dpkg-query").symlink_to(shutil.which("true"))
+        path = f"{self.folder}:{os.environ['PATH']}"
+        self.assertIn("No test remains", self.check(2, "--installed-only", "dependant", PATH=path))
+        self.assertIn("CI=true forbids", self.check(2, "--installed-only", PATH=path, CI="true"))
+        self.assertIn("test_mqtt.txt: setup, dependant\n", self.check(0, "--installed-only", PATH=path))
         self.assertEqual(["good"], self.runs())
 
     def test_a_pass_is_reused_until_an_input_changes(self) -> None:

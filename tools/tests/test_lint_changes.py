@@ -48,6 +48,17 @@ class Changes(unittest.TestCase):
         self.write(changes.OLDER, "")
         self.assertIn(self.root / "src/old.cpp", changes.changed_since(self.root, self.first))
 
+    def test_a_moved_file_has_changed_only_if_more_than_its_includes_differ(self) -> None:
+        body = "".join(f"int line_{number};\n" for number in range(20))
+        moved, edited = (self.write(f"src/{name}.cpp", f'#include "a.hpp"\n{body}// {name}\n') for name in "me")
+        before = self.commit()
+        moved.unlink()
+        edited.unlink()
+        self.write("src/x/m.cpp", f'#include "x/a.hpp"\n{body}// m\n')
+        edited = self.write("src/x/e.cpp", f'#include "x/a.hpp"\n{body}// e\nint more;\n')
+        self.commit()
+        self.assertEqual({edited}, changes.changed_since(self.root, before))
+
     def test_a_header_is_read_through_a_source_that_includes_it(self) -> None:
         header = self.write("src/x/inner.hpp", "")
         self.write("src/x/outer.hpp", '#include "inner.hpp"\n')

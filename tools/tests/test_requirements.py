@@ -34,11 +34,11 @@ class MockSystem(unittest.TestCase):
         (self.bin / name).chmod(0o755)
         return str(self.bin / name)
 
-    def add_clang(self, name, version, linker="LLD"):
-        return self.add_program(name, f'if [ "$1" = -E ]; then echo {version} 4; else echo {linker}; fi')
+    def add_gcc(self, name, version, linker="LLD"):
+        return self.add_program(name, f'if [ "$1" = -E ]; then echo __clang_major__ {version}; else echo {linker}; fi')
 
-    def add_gcc(self, name, version):
-        return self.add_program(name, f"echo __clang_major__ {version}")
+    def add_clang(self, name, version):
+        return self.add_program(name, f"echo {version} 4")
 
     def add_build_tools(self):
         for name in ("cmake", "ninja", "pkg-config", "ccache"):
@@ -55,37 +55,47 @@ class Compilers(MockSystem):
         super().setUp()
         self.add_build_tools()
 
-    def test_the_tested_compiler_comes_first_and_then_the_newest(self):
-        self.add_gcc("c++", 30)
-        self.add_clang("clang++-20", 20)
-        newest = self.add_clang("clang++", 21)
+    def test_the_newest_gcc_is_chosen(self):
+        self.add_clang("c++", 30)
+        self.add_gcc("g++", 12)
+        newest = self.add_gcc("g++-16", 16)
         self.assertEqual(compilers.check_programs().path, newest)
-        tested = self.add_clang("clang++-19", 19)
-        self.assertEqual(compilers.check_programs().path, tested)
 
     def test_cxx_is_honoured(self):
-        self.add_clang("clang++-19", 19)
-        mine = self.add_clang("mine", 22)
+        self.add_gcc("g++", 17)
+        mine = self.add_gcc("mine", 16)
         os.environ["CXX"] = "mine"
         self.assertEqual(compilers.check_programs().path, mine)
 
     def test_an_unusable_cxx_is_named_in_a_warning_and_the_default_is_used(self):
-        default = self.add_clang("clang++-19", 19)
-        for name, message in ((self.add_clang("old", 18), "old is clang 18, and moldau needs clang 19 or later"),
-                              (self.add_gcc("g++", 14), "g++ is GCC 14, and moldau needs clang 19 or later. GCC"),
-                              (self.add_program("other"), "other' isn't clang"),
-                              ("clang++-19 -O3", "no program 'clang++-19 -O3'. Options belong in CXXFLAGS")):
+        default = self.add_gcc("g++", 16)
+        for name, message in ((self.add_gcc("old", 15), "old is GCC 15, and moldau needs GCC 16 or later"),
+                              (self.add_clang("clang++", 22), "clang++ is clang 22, and moldau needs GCC 16 or later"),
+                              (self.add_program("other"), "other' isn't GCC"),
+                              ("g++ -O3", "no program 'g++ -O3'. Options belong in CXXFLAGS")):
             with self.subTest(name), contextlib.redirect_stderr(io.StringIO()) as warning:
                 os.environ["CXX"] = name
                 self.assertEqual(compilers.check_programs().path, default)
                 self.assertIn(message, warning.getvalue())
 
     def test_a_compiler_without_lld_is_refused(self):
-        self.add_clang("clang++", 20, linker="")
+        self.add_gcc("g++", 16, linker="")
         self.assertEqual(self.refusal().splitlines()[1:], ["  lld"])
 
+    def test_a_build_folder_of_clang_starts_afresh_unless_it_is_the_fuzzers(self):
+        gcc, clang = self.add_gcc("g++", 16), self.add_clang(compilers.FUZZ_COMPILER, 22)
+        (self.folder / "CMakePresets.json").touch()
+        for preset, expected in (("release", [f"-DCMAKE_CXX_COMPILER={gcc}", "--fresh"]),
+                                 ("fuzz", [f"-DCMAKE_CXX_COMPILER={clang}"])):
+            build = self.folder / "build" / preset
+            build.mkdir(parents=True)
+            (build / "build.ninja").touch()
+            (build / "CMakeCache.txt").write_text(
+                f"CMAKE_HOME_DIRECTORY:INTERNAL={self.folder}\nCMAKE_CXX_COMPILER:STRING={clang}\n")
+            self.assertEqual(folders.configure_command(self.folder, preset, with_tests=False)[3:], expected)
+
     def test_a_changed_preset_keeps_the_tests_on(self):
-        compiler = self.add_clang("clang++-19", 19)
+        compiler = self.add_gcc("g++", 16)
         build = self.folder / "build/release"
         build.mkdir(parents=True)
         (build / "CMakeCache.txt").write_text(f"CMAKE_HOME_DIRECTORY:INTERNAL={self.folder}\nMOLDAU_TESTS:BOOL=ON\n"
@@ -96,7 +106,7 @@ class Compilers(MockSystem):
         self.assertIn("-DMOLDAU_TESTS=ON", folders.configure_command(self.folder, "release", with_tests=True))
 
     def test_a_build_folder_keeps_its_compiler_until_cxx_names_another(self):
-        tested, other = self.add_clang("clang++-19", 19), self.add_clang("clang++-20", 20)
+        tested, other = self.add_gcc("g++", 17), self.add_gcc("g++-16", 16)
         build = self.folder / "build/release"
         build.mkdir(parents=True)
 
@@ -109,8 +119,8 @@ class Compilers(MockSystem):
             f"CMAKE_HOME_DIRECTORY:INTERNAL={self.folder}\nCMAKE_CXX_COMPILER:STRING={other}\n")
         for path in (build / "build.ninja", build / "presets.json", self.folder / "CMakePresets.json"):
             path.touch()
-        self.assertEqual([command(cxx)[0] for cxx in ("", other, "clang++-20")], ["ninja"] * 3)
-        self.assertEqual(command("clang++-19")[3:], [f"-DCMAKE_CXX_COMPILER={tested}", "--fresh"])
+        self.assertEqual([command(cxx)[0] for cxx in ("", other, "g++-16")], ["ninja"] * 3)
+        self.assertEqual(command("g++")[3:], [f"-DCMAKE_CXX_COMPILER={tested}", "--fresh"])
         (self.folder / "CMakePresets.json").write_text("changed")
         self.assertEqual(command("")[3:], [f"-DCMAKE_CXX_COMPILER={other}"])
         os.remove(other)
@@ -118,7 +128,7 @@ class Compilers(MockSystem):
         self.assertEqual(command("")[3:], [f"-DCMAKE_CXX_COMPILER={tested}", "--fresh", "-DCMAKE_CXX_COMPILER_LAUNCHER="])
 
     def test_a_build_folder_gives_up_an_older_python(self):
-        compiler = self.add_clang("clang++-19", 19)
+        compiler = self.add_gcc("g++", 16)
         build = self.folder / "build/release"
         build.mkdir(parents=True)
         for path in (build / "build.ninja", build / "presets.json", self.folder / "CMakePresets.json"):
@@ -131,7 +141,7 @@ class Compilers(MockSystem):
             self.assertEqual(f"-DPython3_EXECUTABLE={sys.executable}" in command, is_replaced)
 
     def test_a_toolchain_file_starts_a_build_folder_afresh(self):
-        compiler = self.add_clang("clang++-19", 19)
+        compiler = self.add_gcc("g++", 16)
         build = self.folder / "build/release"
         build.mkdir(parents=True)
         cache = f"CMAKE_HOME_DIRECTORY:INTERNAL={self.folder}\nCMAKE_CXX_COMPILER:STRING={compiler}\n"
@@ -146,7 +156,7 @@ class Compilers(MockSystem):
 class Packages(MockSystem):
     def choose(self, offered, installed=()):
         self.add_program("dpkg-query", "".join(f"echo {name} installed\n" for name in installed))
-        self.add_program("apt-cache", "".join(f"echo ' {name} | 1.0 | mirror'\n" for name in offered))
+        self.add_program("apt-cache", "".join(f"echo ' {name} | 1.0 | mirror'\n" for name in offered and ("cmake", *offered)))
         return packages.choose(packages.build_packages())
 
     def add_boost(self, version, prefix="."):
@@ -171,12 +181,6 @@ class Packages(MockSystem):
         os.environ["BOOST_ROOT"] = str(self.folder / "mine")
         self.assertEqual(set(DEBIAN_12) - set(self.choose(DEBIAN_12)), {"libboost1.81-dev"})
 
-    def test_another_clang_replaces_the_packages_of_clang_19(self):
-        self.add_clang("clang++-21", 21, linker="")
-        chosen = set(self.choose([*DEBIAN_12, "lld", "lld-21"]))
-        self.assertEqual(set(DEBIAN_12) - chosen, {"clang-19", "lld-19", "llvm-19"})
-        self.assertEqual(chosen - set(DEBIAN_12), {"lld-21"})
-
     def test_a_package_that_apt_lacks_is_named_and_the_rest_is_installed(self):
         offered = [name for name in DEBIAN_12 if name != "libisal-dev"]
         with mock.patch("sys.stderr") as stderr:
@@ -199,17 +203,17 @@ class WithoutApt(MockSystem):
     def test_all_missing_programs_are_named(self):
         (self.bin / "python3").symlink_to(sys.executable)
         self.add_program("ninja")
-        old = self.add_clang("clang++", 14)
+        old = self.add_gcc("g++", 12)
         self.assertEqual(self.up().splitlines(), [
             "dev: the build needs programs that aren't on the PATH:", "  cmake", "  pkg-config",
-            f"  clang 19 or later; {old} is clang 14", "  lld"])
+            f"  GCC 16 or later; {old} is GCC 12", "  lld"])
 
     def test_a_missing_python_is_named(self):
-        self.assertIn("needs Python 3.11 or later, and there is no python3", self.up())
+        self.assertIn("needs Python 3.15 or later, and the PATH has none", self.up())
 
-    def test_an_old_python_is_named(self):
-        self.add_program("python3", '[ "$1" = --version ] && echo Python 3.9.2')
-        self.assertIn("needs Python 3.11 or later, and python3 is Python 3.9.2", self.up())
+    def test_an_old_python_is_named_with_the_remedy(self):
+        self.add_program("python3", '[ "$1" = --version ] && echo Python 3.11.2')
+        self.assertIn("the PATH has Python 3.11.2. Install it, or put micromamba on the PATH", self.up())
 
 
 class Conda(MockSystem):

@@ -27,11 +27,13 @@ class Versions(unittest.TestCase):
             self.assertEqual(toolchains.parse_version(printed), version)
 
     def test_the_projects_files_name_the_same_versions(self):
-        cmake, python, node = (toolchains.TOOLCHAINS[name].version for name in ("CMake", "Python", "Node.js"))
-        self.assertEqual((ROOT / ".python-version").read_text(), f"{python}\n")
+        cmake, gcc, node = (toolchains.TOOLCHAINS[name].version for name in ("CMake", "GCC", "Node.js"))
+        python = (ROOT / ".python-version").read_text().strip()
+        self.assertIn(f"python={python} ", (ROOT / "dev").read_text())
+        self.assertIn(f"cmake_minimum_required(VERSION {cmake})", (ROOT / "CMakeLists.txt").read_text())
         self.assertLessEqual({f"cmake={cmake}", f"python={python}", f"nodejs={node}"},
                              set((ROOT / "tools/conda/programs.txt").read_text().split()))
-        self.assertIn(f"VERSION_LESS {cmake})", (ROOT / "cmake/requirements/CMakeLists.txt").read_text())
+        self.assertIn(f"VERSION_LESS {gcc})", (ROOT / "cmake/requirements/CMakeLists.txt").read_text())
         presets = json.loads((ROOT / "CMakePresets.json").read_text())
         self.assertEqual("{major}.{minor}".format(**presets["cmakeMinimumRequired"]), cmake)
 

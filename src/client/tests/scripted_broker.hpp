@@ -141,7 +141,8 @@ class scripted_broker {
     }
     if (key == metadata_response::api_key) {
       const auto asked = metadata_request::decode(in, version);
-      co_return asked&& co_await send(to, id, version, metadata_for(*asked));
+      if (!asked) co_return false;
+      co_return co_await send(to, id, version, metadata_for(*asked));
     }
     if (key == init_producer_id_response::api_key) {
       co_return co_await send(to, id, version,

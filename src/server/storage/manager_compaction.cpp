@@ -16,7 +16,8 @@ rt::task<void> log_manager::compact_all() {
     [[maybe_unused]] const auto done =
         co_await unless_hung(directory->index, [this, &in = *directory]() -> rt::task<result<void>> {
           std::set<topic_id_partition> left_out = in.uncompactable;
-          while (!stopping_ && !in.failed && co_await compact_dirtiest(in.index, left_out)) {
+          while (!stopping_ && !in.failed) {
+            if (!co_await compact_dirtiest(in.index, left_out)) break;
           }
           co_return result<void>{};
         });

@@ -2,7 +2,7 @@
 add_executable(matrix_copy_rows copy_rows.cpp)
 target_include_directories(matrix_copy_rows PRIVATE ${CMAKE_SOURCE_DIR})
 target_link_libraries(matrix_copy_rows PRIVATE moldau_streams_rows moldau_schema_client moldau_client_factory)
-moldau_test_code(matrix_copy_rows PRECOMPILED)
+moldau_test_code(matrix_copy_rows)
 if(NOT TARGET python_binding)
   return()
 endif()

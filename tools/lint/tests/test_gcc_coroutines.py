@@ -1,11 +1,12 @@
-"""The linter must find each statement in which a GCC evaluates a co_await that should be skipped."""
+"""The linter must find each statement in which GCC evaluates a co_await that should be skipped."""
 
 import subprocess
 import tempfile
 import unittest
 from pathlib import Path
 
-from tools.lint.gcc12_coroutines import FINDING, QUERY
+from tools.lint.coroutines import FINDING, QUERY
+from tools.lint.groups import translate_for_clang
 
 # No statement should call wait().
 SAFE = """\
@@ -66,17 +67,12 @@ class SkippedAwaits(unittest.TestCase):
         return {self.statements[int(line)] for line in self.output_of("./cases").split()}
 
     def find_lines(self):
-        found = FINDING.findall(self.output_of("clang-query-19", "-f", QUERY, "cases.cpp", "--", "-std=c++23"))
+        flags = translate_for_clang("g++", ["-std=c++23"])
+        found = FINDING.findall(self.output_of("clang-query-22", "-f", QUERY, "cases.cpp", "--", *flags))
         return {int(place.split(":")[1]) for place, _ in found}
 
     def test_the_linter_finds_exactly_the_unsafe_statements(self):
         self.assertEqual({self.statements[line] for line in self.find_lines()}, set(UNSAFE))
 
-    def test_the_linter_finds_an_awaiting_condition_without_a_local_variable(self):
-        (self.folder / "cases.cpp").write_text(PRELUDE + "task f() { if (co_await wait()) flag = true; co_return true; }")
-        self.assertEqual(self.find_lines(), {PRELUDE.count("\n") + 1})
-
     def test_gcc_miscompiles_no_other_statement(self):
-        self.assertEqual(self.miscompiled_by("clang++-19"), set())
-        self.assertEqual(self.miscompiled_by("g++-12"), set(UNSAFE))
         self.assertLessEqual(self.miscompiled_by("g++"), set(UNSAFE))

@@ -70,7 +70,8 @@ rt::task<result<std::vector<rewound_offset>>> rewind_groups(site& destination, s
   // A coordinator refuses the offsets until it has seen the seal.
   do {
     MOLDAU_CO_TRY_ASSIGN(written, co_await write_groups(destination, log, wanted, ends, results));
-  } while (!written.failures.empty() && co_await timer.wait());
+    if (written.failures.empty()) break;
+  } while (co_await timer.wait());
 
   const auto read_again = co_await read_groups(destination, std::move(topics), false);
   const group_snapshot after = read_again.value_or(group_snapshot());

@@ -378,7 +378,8 @@ class promotion_run {
     // A coordinator refuses the offsets until it has seen the seal, and until a group's dead members have timed out.
     do {
       MOLDAU_CO_TRY_ASSIGN(written, co_await write_groups(site_, log_, groups, ends, results));
-    } while ((!written.failures.empty() || awaits_members()) && co_await timer.wait());
+      if (written.failures.empty() && !awaits_members()) break;
+    } while (co_await timer.wait());
     if (!written.failures.empty()) co_return obstacle(copy::join_some(written.failures, "; "));
     kept_groups_ = written.kept;
     group_settings_copier settings(*source_, site_, log_, chosen_groups, options_.note);

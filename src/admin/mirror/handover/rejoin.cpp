@@ -111,7 +111,8 @@ class rejoin_run {
     do {
       MOLDAU_CO_TRY_ASSIGN(sources_, co_await describe_topics(source_, chosen_));
       MOLDAU_CO_TRY(co_await source_log_.catch_up());
-    } while (std::ranges::any_of(sources_, is_outdated) && co_await timer.wait());
+      if (std::ranges::none_of(sources_, is_outdated)) break;
+    } while (co_await timer.wait());
     co_return result<void>();
   }
 
@@ -410,7 +411,8 @@ class rejoin_run {
       const config::mirror_marker marker{.source_topic = sources_.at(name).id, .source_cluster = source_.id()};
       MOLDAU_CO_TRY(co_await sealed_.seal(name, copies_.at(name).partitions, marker));
     }
-    for (const auto& [partition, tail] : co_await sealed_.read_final_tails()) {
+    const auto tails = co_await sealed_.read_final_tails();
+    for (const auto& [partition, tail] : tails) {
       MOLDAU_CO_TRY(tail);
       if (tail->end == ends_.at(partition)) continue;
       co_return fail(errc::invalid_update_version,

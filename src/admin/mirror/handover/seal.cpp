@@ -50,11 +50,13 @@ rt::task<partition_outcomes<log_tail>> sealed_topics::read_final_tails() {
   std::vector<topic_partition> left = partitions();
   while (true) {
     std::map<topic_partition, offset> ends;
-    for (auto& [partition, tail] : co_await read_tails(site_, left, persistence::once)) {
+    auto tails = co_await read_tails(site_, left, persistence::once);
+    for (auto& [partition, tail] : tails) {
       if (tail) ends[partition] = tail->end;
       out[partition] = std::move(tail);
     }
-    for (const auto& [partition, done] : co_await probe_leaders(site_, std::move(ends))) {
+    const auto probes = co_await probe_leaders(site_, std::move(ends));
+    for (const auto& [partition, done] : probes) {
       if (!done) out[partition] = std::unexpected(done.error());
     }
     std::erase_if(left, [&](const topic_partition& one) { return out.at(one).has_value(); });
@@ -94,10 +96,12 @@ rt::task<result<void>> sealed_topics::open() {
   for (const topic_partition& one : partitions()) left[one] = offset(0);
   client::retry_timer timer(*site_.cluster(), site_.cluster()->options().api_timeout_ms);
   do {
-    for (const auto& [partition, done] : co_await probe_leaders(site_, left)) {
+    const auto probes = co_await probe_leaders(site_, left);
+    for (const auto& [partition, done] : probes) {
       if (!done && done.error().code == errc::policy_violation) left.erase(partition);
     }
-  } while (!left.empty() && co_await timer.wait());
+    if (left.empty()) break;
+  } while (co_await timer.wait());
   topics_.clear();
   co_return out;
 }

@@ -29,7 +29,10 @@ struct stream_client {
   rt::task<std::string> read_until(std::string end) {
     std::string out;
     std::byte one{};
-    while (!out.ends_with(end) && (co_await peer->read_some({&one, 1})).value_or(0) == 1) out += static_cast<char>(one);
+    while (!out.ends_with(end)) {
+      if ((co_await peer->read_some({&one, 1})).value_or(0) != 1) break;
+      out += static_cast<char>(one);
+    }
     co_return out;
   }
 };

@@ -32,7 +32,8 @@ rt::task<errc> remove_group(shard& at, std::string_view group) {
 
 rt::task<errc> remove_group_and_share_state(shard& at, std::string_view group) {
   const auto deleted = co_await delete_share_state(at, group, std::nullopt);
-  const errc outcome = deleted ? co_await remove_group(at, group) : deleted.error().code;
+  errc outcome = deleted ? errc::none : deleted.error().code;
+  if (deleted) outcome = co_await remove_group(at, group);
   co_return outcome == errc::would_block ? errc::coordinator_not_available : outcome;
 }
 

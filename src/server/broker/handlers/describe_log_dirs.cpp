@@ -102,7 +102,8 @@ rt::task<describe_log_dirs_response> answer_describe_log_dirs(shard& at, request
   }
   co_await at.world().call_on(0, [&]() -> rt::task<void> {
     co_await await_cordons(owner);
-    for (const storage::directory_status& directory : co_await owner.logs().directories()) {
+    const auto directories = co_await owner.logs().directories();
+    for (const storage::directory_status& directory : directories) {
       auto& to = out.results.emplace_back();
       to.log_dir = what.arena.store(owner.directories().full_path(directory.path));
       if (what.api_version >= first_log_dirs_version_with_tags) {

@@ -263,7 +263,9 @@ rt::task<void> broker_membership::run_heartbeats() {
     if (life_.is_closing()) co_return;
     is_early_heartbeat_due_ = false;
     const auto heard = co_await heartbeat(heartbeat_timeout_ms);
-    if (const auto told = heard ? co_await advertise_listeners() : result<void>(); !told && !life_.is_closing()) {
+    result<void> told;
+    if (heard) told = co_await advertise_listeners();
+    if (!told && !life_.is_closing()) {
       node_.log().warn("the changed listeners aren't advertised yet: {}", told.error().message);
     }
     if (heard || life_.has_given_up()) continue;

@@ -220,7 +220,10 @@ TEST_F(LimitsTest, CutOffClientsThatWouldHoldTheMemoryForMinutes) {
   for (test_client& one : greedy) {
     client_.spawn([](test_client& on, rt::world& world, const bool& until) -> rt::task<void> {
       // Faster than what counts as stalled.
-      while (!until && co_await on.send(shared_bytes::allocate(4000))) co_await world.sleep_for(200ms);
+      while (!until) {
+        if (!co_await on.send(shared_bytes::allocate(4000))) break;
+        co_await world.sleep_for(200ms);
+      }
     }(one, client_.core(), done));
   }
   for (int i = 0; i < 2; ++i) {
@@ -621,7 +624,10 @@ TEST_F(LimitsTest, CutOffClientsThatTakeMinutesForAnAnswerOnceOthersWait) {
     client_.spawn([](test_client& on, rt::world& world, const bool& until) -> rt::task<void> {
       std::byte some[8000];
       // Faster than what counts as stalled.
-      while (!until && (co_await on.socket().read_some(some)).value_or(0) > 0) co_await world.sleep_for(200ms);
+      while (!until) {
+        if ((co_await on.socket().read_some(some)).value_or(0) == 0) break;
+        co_await world.sleep_for(200ms);
+      }
     }(one, client_.core(), done));
   }
   world_.run_for(1s);

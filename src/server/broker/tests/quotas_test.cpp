@@ -164,7 +164,10 @@ class BusyCoresTest : public QuotasTest {
     shared_bytes frame = test_client::frame_of(metadata_request{}, 12, 1);
     constexpr std::size_t client_id_at = 14;
     std::ranges::copy(as_bytes("loud"), frame.writable().begin() + client_id_at);
-    while (!is_over_ && co_await over.exchange(frame)) ++loud_requests_;
+    while (!is_over_) {
+      if (!co_await over.exchange(frame)) break;
+      ++loud_requests_;
+    }
   }
   rt::duration mean_latency(test_client& of) {
     constexpr int count = 10;

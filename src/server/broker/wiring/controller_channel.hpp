@@ -59,8 +59,8 @@ class controller_channel {
   [[nodiscard]] rt::task<result<controller_answer<Response>>> ask(const Request& request, ask_options options = {}) {
     const rt::time_point deadline = world_.now() + std::chrono::milliseconds(options.timeout_ms);
     for (;;) {
-      auto got = metadata_.leads() ? co_await ask_here<Response>(request, options)
-                                   : co_await ask_there<Response>(request, options, deadline);
+      auto got = co_await (metadata_.leads() ? ask_here<Response>(request, options)
+                                             : ask_there<Response>(request, options, deadline));
       if (got && !is_refused(got->message)) co_return got;
       if (!got && !is_worth_another_try(got.error())) co_return got;
       if (!co_await wait_to_ask_again(deadline)) {

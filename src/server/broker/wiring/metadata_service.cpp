@@ -171,7 +171,8 @@ rt::task<void> metadata_service::apply_loop() {
       if (log().high_watermark() <= loader_.next_offset()) co_await news_.wait();
       continue;
     }
-    auto loaded = log().log_start() > loader_.next_offset() ? co_await load_snapshot() : result<void>{};
+    result<void> loaded;
+    if (log().log_start() > loader_.next_offset()) loaded = co_await load_snapshot();
     if (loaded) loaded = co_await load_until(loader_, committed);
     if (!loaded) {
       // A snapshot from the leader has taken the log's place meanwhile.

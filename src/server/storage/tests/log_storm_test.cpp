@@ -53,7 +53,7 @@ struct storm {
     while (true) {
       co_await rig.world().sleep_for(std::chrono::microseconds(rig.world().random() % 20'000));
       if (rig.world().random() % 3 == 0) rig.log->roll();
-      EXPECT_TRUE(rig.world().random() % 3 == 0 ? co_await rig.log->flush() : co_await rig.log->write_out());
+      EXPECT_TRUE(co_await (rig.world().random() % 3 == 0 ? rig.log->flush() : rig.log->write_out()));
     }
   }
 

@@ -35,7 +35,8 @@ class SegmentInventory : public ::testing::Test {
   }
   static rt::task<void> compact(log& of) {
     const auto need = co_await of.compaction_needed(offset(0));
-    EXPECT_TRUE(need && co_await of.compact(*need));
+    const bool is_compacted = need && co_await of.compact(*need);
+    EXPECT_TRUE(is_compacted);
   }
   /// The second round merges the segments that the first has shrunk.
   void compact_twice() {
