@@ -16,7 +16,8 @@ class Goal(NamedTuple):
 
 
 STORAGE = "src/server/storage src/server/replica"
-REPLICATION = "src/server/replica src/server/broker/replication src/server/raft src/server/metadata src/server/broker/quorum"
+REPLICATION = ("src/server/replica src/server/broker/replication src/server/raft src/server/metadata "
+               "src/server/broker/quorum")
 TRANSACTIONS = "src/server/storage src/server/coord src/server/broker/transactions src/client/transactions"
 TIERING = "src/server/tiering src/core/object_store src/server/storage"
 
@@ -41,7 +42,8 @@ SEEDS = {
     "backups": Goal(0.37, "src/admin/backup src/admin/copy src/core/object_store", 500),
     "mirrors": Goal(1.0, "src/admin/mirror src/admin/backup src/admin/copy", 500),
     "shares": Goal(0.27, "src/server/coord/share src/server/broker/share src/client/share", 1000),
-    "share_turns": Goal(0.15, "src/server/coord/share src/server/broker/share src/server/broker/handlers src/client/share", 500),
+    "share_turns": Goal(0.15, "src/server/coord/share src/server/broker/share src/server/broker/handlers "
+                              "src/client/share", 500),
     "calm": Goal(0.09, "src/server/broker", 200),
     "three_calm": Goal(0.07, REPLICATION, 200),
     "network": Goal(0.4, "src/server/broker src/core/peer", 400),
@@ -59,8 +61,8 @@ REGRESSION_SEEDS = {"failing_disk": [5082, 5326, 5451], "operations": [5703, 578
 
 KILLS = Goal(2, f"{STORAGE} tests/broker/faults", 100)
 LONG_RUN_SECONDS = 3600
-LONG_RUN_ABOUT = ("src/server/broker src/client src/connect src/server/coord src/server/raft src/server/replica src/server/storage src/streams "
-                  "tests/soak/long_run")
+LONG_RUN_ABOUT = ("src/server/broker src/client src/connect src/server/coord src/server/raft src/server/replica "
+                  "src/server/storage src/streams tests/soak/long_run")
 SUITE_TEST_SECONDS = 30
 SUITES_ABOUT = "src/server/broker src/server/coord tests/interop/franz tests/interop/librdkafka tests/soak/client_suites.py"
 
@@ -92,10 +94,11 @@ PARTS = {
     "console": Goal(150),
     "cli": Goal(2900, "apps/common apps/moldau src/admin/copy src/sql/records"),
     "tools": Goal(30, "dev tests/client/guide"),
-    "kafka_suite": Goal(1000, "src/server/broker src/server/coord src/server/metadata src/server/raft src/server/replica src/core/security src/server/storage "
-                              "tests/interop"),
+    "kafka_suite": Goal(1000, "src/server/broker src/server/coord src/server/metadata src/server/raft "
+                              "src/server/replica src/core/security src/server/storage tests/interop"),
     "packaging": Goal(600, "apps cmake examples include packaging tools README.md"),
     # With the builds of the released commits.
-    "upgrade": Goal(3500, "connectors include python schemas src/admin/backup src/connect src/server/coord src/admin/copy src/server/metadata "
-                          "src/admin/mirror src/server/raft src/server/registry src/server/storage src/streams src/server/tiering"),
+    "upgrade": Goal(3500, "connectors include python schemas src/admin/backup src/connect src/server/coord "
+                          "src/admin/copy src/server/metadata src/admin/mirror src/server/raft src/server/registry "
+                          "src/server/storage src/streams src/server/tiering"),
 }

@@ -38,11 +38,11 @@ THREADED = {
 }
 # The subject of each threaded part, unless it is src/<part>.
 THREADED_ABOUT = {"runtime": "src/core/rt src/core/real_world", "client": "src/client include/moldau_adapters",
-                  "broker": "src/server/broker src/server/replica src/server/storage", "registry": "src/server/registry src/core/schema",
+                  "broker": "src/server/broker src/server/replica src/server/storage",
+                  "registry": "src/server/registry src/core/schema",
                   "console": "src/admin/console src/admin/operations", "cli": "src/admin/cli",
                   "http": "src/core/http", "peer": "src/core/peer", "security": "src/core/security",
-                  "http_produce": "src/server/http_produce",
-                  "connectors": "connectors"}
+                  "http_produce": "src/server/http_produce", "connectors": "connectors"}
 
 
 class Failed(Exception):

@@ -52,7 +52,8 @@ def install_from_conda(package: str, folder: Path, version: str) -> Path:
 
 def install_gcc(folder: Path, version: str) -> Path:
     """conda-forge's compiler, in scripts that make it use the system's C library and the system's other libraries."""
-    programs = install_from_conda("gxx_impl_linux-" + ("64" if platform.machine() == "x86_64" else "aarch64"), folder, version)
+    target = "linux-64" if platform.machine() == "x86_64" else "linux-aarch64"
+    programs = install_from_conda(f"gxx_impl_{target}", folder, version)
     runtime = next(folder.glob("lib/gcc/*/*/specs")).parent
     # This file would make every program load conda-forge's zlib too.
     (runtime / "specs").unlink()

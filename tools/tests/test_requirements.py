@@ -156,7 +156,8 @@ class Compilers(MockSystem):
 class Packages(MockSystem):
     def choose(self, offered, installed=()):
         self.add_program("dpkg-query", "".join(f"echo {name} installed\n" for name in installed))
-        self.add_program("apt-cache", "".join(f"echo ' {name} | 1.0 | mirror'\n" for name in offered and ("cmake", *offered)))
+        listed = ["cmake", *offered] if offered else []
+        self.add_program("apt-cache", "".join(f"echo ' {name} | 1.0 | mirror'\n" for name in listed))
         return packages.choose(packages.build_packages())
 
     def add_boost(self, version, prefix="."):

@@ -173,7 +173,8 @@ class Code(PageTest):
 
     def test_every_series_of_a_node_is_described(self):
         """The broker's own tests compare the page with a scrape. This also finds series that only some nodes have."""
-        names = in_code(r'"((?:kafka|moldau|process)_[a-z0-9_]*[a-z0-9])",\s*"', "src/server/broker/**/*.?pp", "apps/moldau/*.?pp")
+        names = in_code(r'"((?:kafka|moldau|process)_[a-z0-9_]*[a-z0-9])",\s*"', "src/server/broker/**/*.?pp",
+                        "apps/moldau/*.?pp")
         self.assert_described(names, PAGES["metrics.md"], 80)
 
     def test_the_series_of_connect_and_streams_are_those_that_they_serve(self):
