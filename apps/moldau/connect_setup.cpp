@@ -13,6 +13,7 @@
 #include "admin/cli/jaas_login.hpp"
 #include "connect/worker.hpp"
 #include "core/config/users_file.hpp"
+#include "core/values/zone_folder.hpp"  // for the plug-ins' time zones
 
 namespace moldau::app {
 namespace {

@@ -97,7 +97,7 @@ def bundle_libraries(tree: Path, origin: Origin) -> list[Path]:
 def bundle_time_zones(tree: Path, origin: Origin) -> None:
     """For systems without their own."""
     shutil.copytree(origin.prefix / "share/zoneinfo", tree / "share/moldau/zoneinfo",
-                    ignore=shutil.ignore_patterns("posix*", "right", "localtime", "leap*", "*.*"))
+                    ignore=shutil.ignore_patterns("posix*", "right", "localtime", "*.list", "*.tab"))
 
 
 def bundle_licences(tree: Path, origin: Origin, originals: list[Path]) -> None:

@@ -2,20 +2,30 @@
 
 #include <algorithm>
 #include <charconv>
+#include <chrono>
 #include <cstdio>
 #include <cstdlib>
+#include <filesystem>
 #include <optional>
-#include <utility>
+#include <stdexcept>
+#include <vector>
 
 #include "core/values/calendar.hpp"
-#include "core/values/zone_file.hpp"
-#include "core/values/zone_rule.hpp"
+#include "core/values/zone_folder.hpp"
 
 namespace moldau::values {
 
 namespace {
 
 constexpr std::int64_t zone_day_s = 86'400;
+/// No zone changes its offset before 1800.
+constexpr std::int64_t zone_table_start_s = -5'364'662'400;
+/// The calendar repeats every 400 years, and from 2100 on so does every zone.
+constexpr std::int64_t zone_cycle_start_s = 4'102'444'800;
+constexpr std::int64_t zone_cycle_s = 146'097 * zone_day_s;
+constexpr std::int64_t zone_table_end_s = zone_cycle_start_s + zone_cycle_s;
+/// About half a year.
+constexpr std::int64_t zone_bucket_s = 1 << 24;
 
 /// Parses "2", "02:00" or "0200".
 std::optional<std::int64_t> parse_offset_s(std::string_view text) {
@@ -35,11 +45,50 @@ std::optional<std::int64_t> parse_offset_s(std::string_view text) {
   return (std::int64_t{hour} * 60 + minute) * 60;
 }
 
+result<const std::chrono::time_zone*> locate_named_zone(const std::string& name) {
+  const std::string folder = __gnu_cxx::zoneinfo_dir_override();
+  // libstdc++ would silently use its built-in zones instead of those that the user chose.
+  if (std::error_code ignored;
+      folder != system_zone_folder && !std::filesystem::exists(folder + "/tzdata.zi", ignored)) {
+    return fail(errc::invalid_config,
+                "TZDIR names the folder " + folder +
+                    ", which lacks tzdata.zi. Copy that file there from the package tzdata, or unset TZDIR");
+  }
+  const auto unknown = [&] {
+    return fail(errc::invalid_config,
+                "There is no time zone " + name + " on this machine (package tzdata, folder " + folder + ")");
+  };
+  // The database's placeholder for a machine whose zone isn't set.
+  if (name == "Factory") return unknown();
+  try {
+    return std::chrono::locate_zone(name);
+  } catch (const std::runtime_error&) {
+    return unknown();
+  }
+}
+
 }  // namespace
 
+/// A zone's periods of constant offset, up to the end of the first cycle. `get_info` is too slow to call for each
+/// record.
 struct time_zone::rules {
-  zone_file listed;
-  std::optional<zone_rule> recurring;
+  explicit rules(const std::chrono::time_zone& zone) {
+    std::int64_t bucket_start_s = zone_table_start_s;
+    for (std::int64_t at_s = zone_table_start_s; at_s < zone_table_end_s; at_s = periods.back().end_s) {
+      const std::chrono::sys_info info = zone.get_info(std::chrono::sys_seconds(std::chrono::seconds(at_s)));
+      const std::int64_t end_s = std::min(info.end.time_since_epoch().count(), zone_table_end_s);
+      for (; bucket_start_s < end_s; bucket_start_s += zone_bucket_s) first_periods.push_back(periods.size());
+      periods.push_back({.end_s = end_s, .offset_s = info.offset.count()});
+    }
+  }
+
+  struct period {
+    std::int64_t end_s = 0;
+    std::int64_t offset_s = 0;
+  };
+  std::vector<period> periods;
+  /// For each bucket of time, the index of the period in which it starts.
+  std::vector<std::size_t> first_periods;
 };
 
 result<time_zone> time_zone::find(std::string_view name) {
@@ -55,21 +104,18 @@ result<time_zone> time_zone::find(std::string_view name) {
     return out;
   }
   out.name_ = name;
-  MOLDAU_TRY_ASSIGN(zone_file file, read_zone_file(out.name_));
-  const std::optional<zone_rule> recurring = zone_rule::parse(file.footer);
-  if (!recurring && file.footer.contains(','))
-    return fail(errc::invalid_config, "The rule of the time zone " + out.name_ + " can't be read: " + file.footer);
-  out.rules_ = std::make_shared<const rules>(rules{.listed = std::move(file), .recurring = recurring});
+  MOLDAU_TRY_ASSIGN(const auto* const zone, locate_named_zone(out.name_));
+  out.rules_ = std::make_shared<const rules>(*zone);
   return out;
 }
 
 std::int64_t time_zone::offset_s(std::int64_t utc_us) const {
   if (is_fixed()) return fixed_offset_s_;
-  const std::int64_t utc_s = floor_div(utc_us, 1'000'000);
-  const auto& transitions_s = rules_->listed.transitions_s;
-  const auto next = std::ranges::upper_bound(transitions_s, utc_s);
-  if (rules_->recurring && next == transitions_s.end()) return rules_->recurring->offset_s(utc_s);
-  return rules_->listed.offsets_s[static_cast<std::size_t>(next - transitions_s.begin())];
+  std::int64_t utc_s = std::max(floor_div(utc_us, 1'000'000), zone_table_start_s);
+  if (utc_s >= zone_table_end_s) utc_s = zone_cycle_start_s + (utc_s - zone_cycle_start_s) % zone_cycle_s;
+  std::size_t index = rules_->first_periods[static_cast<std::size_t>((utc_s - zone_table_start_s) / zone_bucket_s)];
+  while (rules_->periods[index].end_s <= utc_s) ++index;
+  return rules_->periods[index].offset_s;
 }
 
 std::int64_t time_zone::to_utc_us(std::int64_t local_us) const {
