@@ -125,8 +125,8 @@ class generator {
   result<void> add_services() {
     MOLDAU_TRY(add("connect/connect.properties", worker_properties(plan_)));
     MOLDAU_TRY(add("connect/connect-ca.crt", authority_.certificate));
-    MOLDAU_TRY(add("connect/connect-users.properties",
-                   fmt::format("admin={}\n", security::hash_password(plan_.admin_password, make_secret(salt_length)))));
+    MOLDAU_TRY_ASSIGN(const std::string hash, security::hash_password(plan_.admin_password, make_secret(salt_length)));
+    MOLDAU_TRY(add("connect/connect-users.properties", fmt::format("admin={}\n", hash)));
     MOLDAU_TRY(add_certificate("connect/connect.pem", "connect", plan_.hosts));
     MOLDAU_TRY(add("console/tls.properties", console_tls_properties(plan_)));
     return add_certificate("console/console.pem", "console", plan_.hosts);

@@ -96,11 +96,21 @@ TEST_F(BasicLoginTest, ParallelGuessesAreThrottledToo) {
   for (std::size_t i = 0; i < statuses.size(); ++i) EXPECT_EQ(statuses[i], i < 10 ? 401 : 429) << i;
 }
 
+TEST(PasswordHash, OnlyTheWholePasswordMatches) {
+  const std::string hash = hash_password("Hello world!", "saltstring").value();
+  EXPECT_EQ(hash, hello_hash);
+  EXPECT_TRUE(matches_password_hash("Hello world!", hash));
+  EXPECT_FALSE(matches_password_hash("Hello world", hash));
+  EXPECT_FALSE(matches_password_hash(std::string("Hello world!") + '\0' + "more", hash));
+  EXPECT_FALSE(hash_password(std::string(600, 'x'), "saltstring"));
+}
+
 TEST(PasswordHash, UnsupportedAndDamagedHashesAreRefused) {
   EXPECT_TRUE(check_password_hashes({{"a", hello_hash}, {"b", long_hash}, {"c", "$ecret$"}}));
   const std::string checksum = hello_hash.substr(hello_hash.rfind('$'));
-  for (const std::string& bad : {std::string("$2y$05$abcdefghijklmnopqrstuv"), std::string("$6$"), hello_hash + " ",
-                                 "$6$rounds=1$s" + checksum, "$6$rounds=99999999999$s" + checksum}) {
+  for (const std::string& bad :
+       {std::string("$2y$05$abcdefghijklmnopqrstuv"), std::string("$6$"), hello_hash + " ", "$6$rounds=1$s" + checksum,
+        "$6$rounds=99999999999$s" + checksum, "$6$rounds=05000$s" + checksum, "$6$a b" + checksum}) {
     EXPECT_FALSE(check_password_hashes({{"a", bad}})) << bad;
     EXPECT_FALSE(matches_password_hash("Hello world!", bad));
   }
