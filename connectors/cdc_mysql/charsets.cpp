@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "core/values/hex.hpp"
+#include "core/values/unicode.hpp"
 #include "moldau/connect/utf8.hpp"
 
 namespace moldau::connectors::cdc::mysql {
@@ -10,12 +12,6 @@ namespace {
 
 std::unexpected<error> unmappable_text(std::string_view charset) {
   return bad_data("holds a character of " + std::string(charset) + " that Unicode lacks");
-}
-
-void append_code_point(std::string& to, std::uint64_t code) {
-  const unsigned more = code < 0x80 ? 0 : code < 0x800 ? 1 : code < 0x10000 ? 2 : 3;
-  to += static_cast<char>(more == 0 ? code : (0xff80U >> more) | (code >> (6 * more)));
-  for (unsigned i = more; i > 0; --i) to += static_cast<char>(0x80U | ((code >> (6 * (i - 1))) & 0x3fU));
 }
 
 /// UCS-2, UTF-16 and UTF-32.
@@ -32,7 +28,7 @@ bool convert_wide_text(std::string_view charset, std::string_view bytes, std::st
       code = 0x10000 + ((code - 0xd800) << 10U) + (low - 0xdc00);
     }
     if (code > 0x10ffff) return false;
-    append_code_point(to, code);
+    values::append_utf8(to, static_cast<char32_t>(code));
   }
   return in.ok() && connect::is_utf8(to);
 }
@@ -51,7 +47,7 @@ result<std::string> charsets::name_of(std::uint32_t collation) {
 }
 
 result<std::string> charsets::convert_on_server(std::string_view charset, std::string_view bytes) {
-  MOLDAU_TRY_ASSIGN(const query_rows rows, query_("SELECT CONVERT(CONVERT(x'" + hex_text(bytes) + "' USING " +
+  MOLDAU_TRY_ASSIGN(const query_rows rows, query_("SELECT CONVERT(CONVERT(x'" + values::to_hex(bytes) + "' USING " +
                                                   quote_name(charset) + ") USING utf8mb4)"));
   // The server replaces a character that it can't convert with a question mark.
   std::optional<std::string> text = rows.at(0).at(0);
@@ -69,7 +65,7 @@ result<const std::vector<std::string>*> charsets::byte_table(std::string_view ch
     std::string statement;
     for (int byte = 0; byte < 256; ++byte) {
       statement += (byte == 0 ? "SELECT " : ", ") +
-                   ("CONVERT(CONVERT(x'" + hex_text(std::string(1, static_cast<char>(byte)))) + "' USING " +
+                   ("CONVERT(CONVERT(x'" + values::to_hex(std::string(1, static_cast<char>(byte)))) + "' USING " +
                    quote_name(charset) + ") USING utf8mb4)";
     }
     MOLDAU_TRY_ASSIGN(const query_rows rows, query_(statement));

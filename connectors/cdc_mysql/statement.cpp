@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <cctype>
 
+#include "core/values/letter_case.hpp"
+
 namespace moldau::connectors::cdc::mysql {
 
 namespace {
@@ -118,7 +120,7 @@ class sql_tokens {
 statement named_statement(statement_kind kind, sql_tokens& in) {
   statement out{.kind = kind};
   while (!in.at_end()) out.name += in.take();
-  for (char& one : out.name) one = static_cast<char>(std::tolower(static_cast<unsigned char>(one)));
+  out.name = values::lower_case(out.name);
   return out;
 }
 

@@ -8,6 +8,7 @@
 
 #include "cdc/core/basics.hpp"
 #include "cdc/core/byte_reader.hpp"
+#include "core/values/hex.hpp"
 
 namespace moldau::connectors::cdc::mysql {
 
@@ -41,18 +42,9 @@ inline void append_little_endian(std::string& to, std::uint64_t number, std::siz
   return ((static_cast<unsigned char>(bitmap[index / 8]) >> (index % 8)) & 1U) != 0;
 }
 
-[[nodiscard]] inline std::string hex_text(std::string_view bytes) {
-  std::string out;
-  for (const char one : bytes) {
-    out.push_back("0123456789abcdef"[static_cast<unsigned char>(one) >> 4U]);
-    out.push_back("0123456789abcdef"[static_cast<unsigned char>(one) & 15U]);
-  }
-  return out;
-}
-
 /// `bytes` has 16 bytes.
 [[nodiscard]] inline std::string uuid_text(std::string_view bytes) {
-  std::string out = hex_text(bytes);
+  std::string out = values::to_hex(bytes);
   for (const std::size_t at : {8U, 13U, 18U, 23U}) out.insert(at, 1, '-');
   return out;
 }

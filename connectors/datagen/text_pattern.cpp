@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "common/code_point.hpp"
+#include "core/values/unicode.hpp"
 #include "moldau/connect/config.hpp"
 #include "moldau/connect/utf8.hpp"
 
@@ -47,7 +47,7 @@ class text_pattern::parser {
 
   char32_t take_character() {
     const std::size_t size = connect::utf8_length(rest_);
-    const char32_t code = code_point(rest_.substr(0, size));
+    const char32_t code = values::code_point(rest_.substr(0, size));
     rest_.remove_prefix(size);
     return code;
   }

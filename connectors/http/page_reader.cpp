@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <array>
-#include <cctype>
 #include <charconv>
 #include <ranges>
 #include <utility>
@@ -10,6 +9,7 @@
 #include "core/values/calendar.hpp"
 #include "core/values/field_path.hpp"
 #include "core/values/json.hpp"
+#include "core/values/letter_case.hpp"
 #include "core/values/written_numbers.hpp"
 #include "moldau/connect/decimal.hpp"
 #include "moldau/connect/utf8.hpp"
@@ -20,12 +20,6 @@ namespace {
 
 using connect::value;
 using connect::value_kind;
-
-std::string in_lower_case(std::string_view text) {
-  std::string out(text);
-  for (char& one : out) one = static_cast<char>(std::tolower(static_cast<unsigned char>(one)));
-  return out;
-}
 
 /// The text of a string or a number, with all its digits; empty for anything else.
 std::string scalar_text(const value* from) {
@@ -50,7 +44,7 @@ std::optional<std::string> find_list(const value& document, int depth = 3) {
 
 /// Whether a link counts pages or records, as "?page=3", "?offset=200" and "/page/3" do.
 bool is_numbered_link(std::string_view link) {
-  const std::string url = replace_all(in_lower_case(link), "/page/", "&page=");
+  const std::string url = replace_all(values::lower_case(link), "/page/", "&page=");
   for (std::size_t equals = url.find('='); equals != std::string::npos; equals = url.find('=', equals + 1)) {
     const std::size_t start = url.find_last_of("?&", equals) + 1;
     const std::string name = url.substr(start, equals - start);
@@ -293,7 +287,7 @@ std::string next_link_in(std::string_view header) {
     if (close == std::string_view::npos) return {};
     const std::string_view target = header.substr(open + 1, close - open - 1);
     header.remove_prefix(close);
-    std::string parameters = in_lower_case(header.substr(0, header.find('<')));
+    std::string parameters = values::lower_case(header.substr(0, header.find('<')));
     std::ranges::replace_if(parameters, [](char one) { return std::string_view("\"',=\t").contains(one); }, ' ');
     for (const auto part : std::views::split(parameters, ';')) {
       const std::string words = std::string(connect::detail::trim({part.begin(), part.end()})) + " ";

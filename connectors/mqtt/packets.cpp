@@ -5,7 +5,7 @@
 #include <ranges>
 
 #include "common/assert.hpp"
-#include "common/code_point.hpp"
+#include "core/values/unicode.hpp"
 #include "moldau/connect/utf8.hpp"
 
 namespace moldau::connectors::mqtt {
@@ -248,7 +248,7 @@ std::string check_topic_text(std::string_view text) {
   // Servers may close the connection over these.
   for (std::size_t size = 0; !text.empty(); text.remove_prefix(size)) {
     size = connect::utf8_length(text);
-    const char32_t code = code_point(text.substr(0, size));
+    const char32_t code = values::code_point(text.substr(0, size));
     if (code < 0x20 || (code >= 0x7f && code <= 0x9f)) return "it has a control character";
     if ((code >= 0xfdd0 && code <= 0xfdef) || (code & 0xfffeU) == 0xfffe) return "it has a Unicode non-character";
   }

@@ -3,6 +3,7 @@
 #include "common/calendar_types.hpp"
 #include "core/values/calendar.hpp"
 #include "core/values/field_path.hpp"
+#include "core/values/iso_time.hpp"
 #include "core/values/java_text.hpp"
 #include "core/values/logical_types.hpp"
 #include "core/values/unlikely_times.hpp"
@@ -32,7 +33,9 @@ std::optional<std::int64_t> time_in(const connect::schema& type, const connect::
   if (field.kind() == int32 || field.kind() == int64 || field.kind() == timestamp) return field.integer();
   if (field.kind() == date) return field.integer() * values::ms_per_day;
   if (const auto number = connect::detail::parse<std::int64_t>(field.text())) return number;
-  return parse_iso_time(field.text());
+  return values::parse_iso_time(connect::detail::trim(field.text())).transform([](values::iso_time time) {
+    return time.ms;
+  });
 }
 
 result<std::string> folder_text(const connect::value* field, const std::string& name) {
@@ -144,7 +147,7 @@ std::string partitioner::describe_unlikely_time(const connect::record& one, std:
   std::string out = clock_ == clock::field ? values::describe_unlikely_time(time_ms, 1'000'000, time_field_) : "";
   if (out.empty() || is_calendar_type(values::find_field_type(one.value_schema, time_field_))) return {};
   const connect::value* const field = values::find_field(one.value, time_field_);
-  return field == nullptr || parse_iso_time(field->text()) ? "" : out;
+  return field == nullptr || values::parse_iso_time(connect::detail::trim(field->text())) ? "" : out;
 }
 
 bool partitioner::can_produce(std::string_view folder, std::int32_t partition) const {

@@ -6,7 +6,6 @@
 #include <string_view>
 #include <vector>
 
-#include "common/s3/iso_time.hpp"
 #include "moldau/core/result.hpp"
 
 namespace moldau::connectors::s3 {

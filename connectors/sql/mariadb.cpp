@@ -8,6 +8,7 @@
 #include "common/sql/mariadb_connection.hpp"
 #include "common/sql/times.hpp"
 #include "core/values/copy_marks.hpp"
+#include "core/values/hex.hpp"
 #include "core/values/logical_types.hpp"
 #include "mariadb_cursor.hpp"
 #include "type_names.hpp"
@@ -358,7 +359,7 @@ std::string mariadb_database::default_literal(const value& fitted, const column&
   std::string text;
   append_value_text(text, fitted, zone_);
   // Hexadecimal digits mean the same in every sql_mode. MySQL needs the parentheses for TEXT and BLOB columns.
-  const std::string bytes = "X'" + hex_text(as_bytes(text)) + "'";
+  const std::string bytes = "X'" + values::to_hex(text) + "'";
   const bool is_large = of.type == column_type::bytes || of.type == column_type::text;
   if (is_large && !has_large_defaults_) return "NULL";
   if (of.type == column_type::bytes) return "(" + bytes + ")";

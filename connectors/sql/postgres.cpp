@@ -6,6 +6,7 @@
 #include "access.hpp"
 #include "common/sql/postgres_connection.hpp"
 #include "core/values/copy_marks.hpp"
+#include "core/values/hex.hpp"
 #include "core/values/logical_types.hpp"
 #include "postgres_copy.hpp"
 #include "postgres_values.hpp"
@@ -232,7 +233,7 @@ std::string postgres_literal(std::string_view text) {
 }
 
 std::string postgres_database::default_literal(const value& fitted, const column& /*of*/) const {
-  if (fitted.kind() == value_kind::bytes) return postgres_literal("\\x" + hex_text(fitted.bytes()));
+  if (fitted.kind() == value_kind::bytes) return postgres_literal("\\x" + values::to_hex(as_text(fitted.bytes())));
   std::string text;
   append_postgres_text(text, fitted, zone_);
   return postgres_literal(text);

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "common/assert.hpp"
+#include "core/values/hex.hpp"
 #include "postgres_values.hpp"
 #include "value_text.hpp"
 
@@ -42,7 +43,7 @@ result<void> append_copy_line(std::string& to, const row& values, const std::vec
       append_postgres_text(to, values[i], zone);
       MOLDAU_TRY(escape_copy_field(to, begin));
     } else if (is_bytea(columns[i])) {
-      to.append("\\\\x").append(hex_text(values[i].bytes()));
+      values::append_hex(to.append("\\\\x"), as_text(values[i].bytes()));
     } else {
       return fail(not_possible, "COPY can't send bytes to the column " + columns[i].name);
     }

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "column_fit.hpp"
+#include "core/values/hex.hpp"
 #include "core/values/padded_decimals.hpp"
 #include "moldau/connect/decimal.hpp"
 #include "postgres_literals.hpp"
@@ -203,7 +204,7 @@ void append_array(std::string& to, const value& of, const time_zone& zone) {
       append_array(to, one, zone);
     } else if (one.kind() == value_kind::bytes) {
       to += R"("\\x)";
-      to += hex_text(one.bytes());
+      values::append_hex(to, as_text(one.bytes()));
       to += '"';
     } else {
       std::string text;

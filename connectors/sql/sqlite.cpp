@@ -8,6 +8,7 @@
 #include "column_fit.hpp"
 #include "common/sql/client_library.hpp"
 #include "common/sql/times.hpp"
+#include "core/values/hex.hpp"
 #include "moldau/connect/decimal.hpp"
 #include "moldau/connect/utf8.hpp"
 #include "sqlite_values.hpp"
@@ -456,7 +457,7 @@ class sqlite_database final : public database {
   }
 
   [[nodiscard]] std::string default_literal(const value& fitted, const column& /*of*/) const override {
-    if (fitted.kind() == value_kind::bytes) return "X'" + hex_text(fitted.bytes()) + "'";
+    if (fitted.kind() == value_kind::bytes) return "X'" + values::to_hex(as_text(fitted.bytes())) + "'";
     if (std::isinf(fitted.number())) return fitted.number() > 0 ? "9e999" : "-9e999";
     std::string text;
     append_value_text(text, fitted.kind() == value_kind::float32 ? value(fitted.number()) : fitted, zone());

@@ -27,15 +27,6 @@ void append_number(std::string& to, Number number) {
 
 }  // namespace
 
-std::string hex_text(bytes_view bytes) {
-  std::string out;
-  for (const std::byte one : bytes) {
-    out += "0123456789abcdef"[std::to_integer<unsigned>(one) >> 4U];
-    out += "0123456789abcdef"[std::to_integer<unsigned>(one) & 15U];
-  }
-  return out;
-}
-
 void append_value_text(std::string& to, const connect::value& one, const time_zone& zone) {
   using connect::value_kind;
   switch (one.kind()) {

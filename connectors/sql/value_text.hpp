@@ -11,7 +11,4 @@ namespace moldau::connectors::sql {
 /// null; bytes as they are. Timestamps are in the zone's local time.
 void append_value_text(std::string& to, const connect::value& one, const time_zone& zone);
 
-/// Two hexadecimal digits for each byte.
-[[nodiscard]] std::string hex_text(bytes_view bytes);
-
 }  // namespace moldau::connectors::sql

@@ -2,11 +2,12 @@
 #include "moldau/connect/plugin.hpp"
 
 #include <algorithm>
-#include <cctype>
 #include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
+
+#include "core/values/letter_case.hpp"
 
 namespace moldau::connectors::view {
 namespace {
@@ -55,8 +56,7 @@ std::string check_property_name(const std::string& name, const connect::config_d
   }
   if (name.starts_with("transforms") || name.starts_with("predicates") || name.contains(".converter"))
     return "A view writes its query's rows as JSON, so it has no transforms or converters";
-  std::string folded;
-  for (const unsigned char letter : name) folded += static_cast<char>(std::tolower(letter));
+  const std::string folded = values::lower_case(name);
   const auto count_shared = [&](std::string_view other) {
     return std::ranges::mismatch(folded, other).in1 - folded.begin();
   };

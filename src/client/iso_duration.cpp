@@ -2,12 +2,10 @@
 
 #include <charconv>
 
+#include "core/values/letter_case.hpp"
+
 namespace moldau::client {
 namespace {
-
-constexpr char upper(char c) {
-  return c >= 'a' && c <= 'z' ? static_cast<char>(c - 'a' + 'A') : c;
-}
 
 /// Takes a number from the front.
 std::optional<std::int64_t> take_number(std::string_view& text) {
@@ -35,7 +33,7 @@ std::optional<std::int64_t> take_fraction_ms(std::string_view& text) {
 }  // namespace
 
 std::optional<std::int64_t> parse_iso_duration_ms(std::string_view text) {
-  if (text.empty() || upper(text.front()) != 'P') return std::nullopt;
+  if (text.empty() || values::to_upper(text.front()) != 'P') return std::nullopt;
   text.remove_prefix(1);
   std::int64_t sum = 0;
   bool in_time = false;
@@ -43,7 +41,7 @@ std::optional<std::int64_t> parse_iso_duration_ms(std::string_view text) {
   std::string_view left = "DHMS";
   bool any = false;
   while (!text.empty()) {
-    if (!in_time && upper(text.front()) == 'T') {
+    if (!in_time && values::to_upper(text.front()) == 'T') {
       text.remove_prefix(1);
       in_time = true;
       left = "HMS";
@@ -60,7 +58,7 @@ std::optional<std::int64_t> parse_iso_duration_ms(std::string_view text) {
       fraction_ms = *fraction;
     }
     if (text.empty()) return std::nullopt;
-    const char unit = upper(text.front());
+    const char unit = values::to_upper(text.front());
     text.remove_prefix(1);
     const std::size_t at = left.find(unit);
     if (at == std::string_view::npos || (unit == 'D') == in_time || (has_fraction && unit != 'S')) return std::nullopt;

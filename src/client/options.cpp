@@ -4,17 +4,17 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
-#include <cctype>
 
 #include "client/cluster/cluster.hpp"
 #include "client/cluster/security.hpp"
 #include "client/property_reader.hpp"
+#include "core/values/letter_case.hpp"
 
 namespace moldau::client {
 namespace {
 
-bool names_tls(std::string server) {
-  std::ranges::transform(server, server.begin(), [](unsigned char c) { return static_cast<char>(std::tolower(c)); });
+bool names_tls(std::string_view address) {
+  const std::string server = values::lower_case(address);
   return server.starts_with("ssl://") || server.starts_with("sasl_ssl://");
 }
 

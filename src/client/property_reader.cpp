@@ -11,11 +11,6 @@
 
 namespace moldau::client {
 
-bool equal_ignoring_case(std::string_view a, std::string_view b) {
-  const auto lower = [](char c) { return c >= 'A' && c <= 'Z' ? static_cast<char>(c + ('a' - 'A')) : c; };
-  return std::ranges::equal(a, b, {}, lower, lower);
-}
-
 /// Kafka's clients take values so: a blank at the end of a file's line mustn't make another group of "orders ".
 property_reader::property_reader(const properties& from, client_kind kind) : from_(from), kind_(kind) {
   constexpr std::string_view blanks = " \t\r\n\f\v";

@@ -11,12 +11,10 @@
 #include <vector>
 
 #include "client/known_properties.hpp"
+#include "core/values/letter_case.hpp"
 #include "moldau/client/options.hpp"
 
 namespace moldau::client {
-
-/// ASCII letters alike in both cases.
-[[nodiscard]] bool equal_ignoring_case(std::string_view a, std::string_view b);
 
 /// Turns properties into fields and gathers every mistake. One use.
 ///
@@ -52,7 +50,7 @@ class property_reader {
     if (text == nullptr) return;
     std::string listed;
     for (const auto& [choice, value] : choices) {
-      if (how == letters::any_case ? equal_ignoring_case(choice, *text) : choice == *text) {
+      if (how == letters::any_case ? values::equal_ignoring_case(choice, *text) : choice == *text) {
         into = value;
         return;
       }

@@ -1,13 +1,13 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <cctype>
 #include <map>
 #include <utility>
 #include <vector>
 
 #include "connect/client_traffic.hpp"
 #include "connect/metrics.hpp"
+#include "core/values/letter_case.hpp"
 
 namespace moldau::connect {
 namespace {
@@ -60,9 +60,7 @@ constexpr std::pair<std::string_view, std::string_view> kafka_state_counts[] = {
 };
 
 std::string kafka_state_of(const status* known) {
-  std::string out = known != nullptr ? known->state : "UNASSIGNED";
-  for (char& letter : out) letter = static_cast<char>(std::tolower(static_cast<unsigned char>(letter)));
-  return out;
+  return values::lower_case(known != nullptr ? known->state : "UNASSIGNED");
 }
 
 void add_connector_series(const metrics_source& from, const std::string& name, const properties& config,

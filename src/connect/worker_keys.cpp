@@ -2,10 +2,10 @@
 
 #include <algorithm>
 #include <array>
-#include <cctype>
 #include <optional>
 
 #include "connect/worker_config.hpp"
+#include "core/values/letter_case.hpp"
 
 namespace moldau::connect {
 namespace {
@@ -67,9 +67,7 @@ bool is_storage_setting(std::string_view name) {
 
 std::string lower_case_value(const properties& given, std::string_view name) {
   const auto found = given.find(name);
-  std::string text = found == given.end() ? "" : found->second;
-  for (char& letter : text) letter = static_cast<char>(std::tolower(static_cast<unsigned char>(letter)));
-  return text;
+  return values::lower_case(found == given.end() ? "" : found->second);
 }
 
 /// The keys of TLS, SASL and REST's authentication, which count only where a connection uses them.

@@ -10,6 +10,7 @@
 #include "connectors/s3/path_times.hpp"
 #include "connectors/s3/text_decoders.hpp"
 #include "core/base/assert.hpp"
+#include "core/values/iso_time.hpp"
 
 namespace {
 
@@ -47,6 +48,6 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* bytes, std::size_t siz
   if (const auto name = names.parse(text)) MOLDAU_ASSERT(names.parse(names.format(*name)) == name);
   MOLDAU_ASSERT(!s3::escape_folder(text).contains('/'));
   if (const auto pattern = s3::joda_pattern::compile(text)) static_cast<void>(pattern->format(-1));
-  static_cast<void>(s3::parse_iso_time(text));
+  static_cast<void>(moldau::values::parse_iso_time(text));
   return 0;
 }

@@ -8,6 +8,7 @@
 #include "core/values/base64.hpp"
 #include "core/values/calendar.hpp"
 #include "core/values/copy_marks.hpp"
+#include "core/values/hex.hpp"
 #include "moldau/connect/decimal.hpp"
 
 namespace moldau::connectors::cdc {
@@ -331,14 +332,8 @@ result<value> field_converter::from_decimal(std::string_view text) const {
 
 value field_converter::from_bytes(std::string_view bytes) const {
   if (modes_.binary == binary_mode::bytes) return value::bytes(as_bytes(bytes));
+  if (modes_.binary == binary_mode::hex) return values::to_hex(bytes);
   std::string out;
-  if (modes_.binary == binary_mode::hex) {
-    for (const char one : bytes) {
-      out += "0123456789abcdef"[static_cast<unsigned char>(one) >> 4U];
-      out += "0123456789abcdef"[static_cast<unsigned char>(one) & 15U];
-    }
-    return out;
-  }
   values::append_base64(out, as_bytes(bytes));
   if (modes_.binary == binary_mode::base64_url_safe) {
     std::ranges::replace(out, '+', '-');

@@ -8,6 +8,8 @@
 #include <optional>
 
 #include "common/assert.hpp"
+#include "core/values/hex.hpp"
+#include "core/values/unicode.hpp"
 #include "moldau/connect/connector.hpp"
 
 namespace moldau::connectors::cdc {
@@ -21,12 +23,7 @@ std::optional<std::string> hex_digest(const std::string& algorithm, std::string_
   if (EVP_Q_digest(nullptr, algorithm.c_str(), nullptr, bytes.data(), bytes.size(), digest.data(), &size) == 0) {
     return std::nullopt;
   }
-  std::string out;
-  for (std::size_t i = 0; i < size; ++i) {
-    out += "0123456789abcdef"[digest[i] >> 4U];
-    out += "0123456789abcdef"[digest[i] & 15U];
-  }
-  return out;
+  return values::to_hex({reinterpret_cast<const char*>(digest.data()), size});
 }
 
 /// Java's modified UTF-8 has two bytes for the character zero, and three for each half of a surrogate pair.
@@ -39,13 +36,9 @@ std::string to_modified_utf8(std::string_view text) {
     } else if (first < 0xf0 || i + 3 >= text.size()) {
       out += text[i];
     } else {
-      std::uint32_t code = first & 7U;
-      for (int more = 0; more < 3; ++more) code = (code << 6U) | (static_cast<unsigned char>(text[++i]) & 0x3fU);
-      for (const std::uint32_t half : {0xd800 + ((code - 0x10000) >> 10U), 0xdc00 + (code & 0x3ffU)}) {
-        out += static_cast<char>(0xe0U | (half >> 12U));
-        out += static_cast<char>(0x80U | ((half >> 6U) & 0x3fU));
-        out += static_cast<char>(0x80U | (half & 0x3fU));
-      }
+      for (const char16_t half : values::to_utf16(values::code_point(text.substr(i, 4))))
+        values::append_utf8(out, half);
+      i += 3;
     }
   }
   return out;

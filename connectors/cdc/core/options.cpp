@@ -5,6 +5,7 @@
 #include "cdc/core/setting_rules.hpp"
 #include "cdc/core/signals.hpp"
 #include "common/sql/url_parameters.hpp"
+#include "core/values/unicode.hpp"
 #include "moldau/connect/utf8.hpp"
 
 namespace moldau::connectors::cdc {
@@ -376,17 +377,13 @@ std::string adjusted_name(std::string_view name, name_adjustment how, bool keeps
   while (!name.empty()) {
     const std::size_t length = std::max<std::size_t>(connect::utf8_length(name), 1);
     const char first = name[0];
-    std::uint32_t code = static_cast<unsigned char>(first) & (length == 1 ? 0xffU : 0xffU >> (length + 1));
-    for (std::size_t i = 1; i < length; ++i) code = (code << 6U) | (static_cast<unsigned char>(name[i]) & 0x3fU);
+    const char32_t code = values::code_point(name.substr(0, length));
     name.remove_prefix(length);
     if (is_name_letter(first) || (first == '.' && keeps_dots) || (first == '_' && how == name_adjustment::avro)) {
       if (first >= '0' && first <= '9' && (out.empty() || out.ends_with('.'))) out += '_';
       out += first;
-    } else if (code < 0x10000) {
-      replace(code);
     } else {
-      replace(0xd800 + ((code - 0x10000) >> 10U));
-      replace(0xdc00 + (code & 0x3ffU));
+      for (const char16_t unit : values::to_utf16(code)) replace(unit);
     }
   }
   return out;

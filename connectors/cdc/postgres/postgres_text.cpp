@@ -4,22 +4,12 @@
 
 #include "cdc/core/byte_reader.hpp"
 #include "common/sql/times.hpp"
+#include "core/values/hex.hpp"
 #include "core/values/json.hpp"
 
 namespace moldau::connectors::cdc {
 
 namespace {
-
-std::optional<std::string> from_hex(std::string_view text) {
-  if (text.size() % 2 != 0) return std::nullopt;
-  std::string out(text.size() / 2, '\0');
-  for (std::size_t i = 0; i < out.size(); ++i) {
-    unsigned char one = 0;
-    if (std::from_chars(&text[2 * i], &text[2 * i] + 2, one, 16).ptr != &text[2 * i] + 2) return std::nullopt;
-    out[i] = static_cast<char>(one);
-  }
-  return out;
-}
 
 /// The number with its lowest byte first, and without leading zeros.
 value bits_from_text(std::string_view text) {
@@ -134,7 +124,7 @@ result<value> point_from_text(std::string_view text, const field_converter& conv
 
 /// PostGIS prints extended WKB in hexadecimal. A flag in its type says whether a reference system's id follows.
 result<value> geometry_from_text(std::string_view text, const field_converter& converter) {
-  const auto wkb = from_hex(text);
+  const auto wkb = values::from_hex(text);
   if (!wkb) return unconvertible(text);
   byte_reader in(*wkb);
   const bool is_little_endian = in.byte() == 1;
@@ -154,7 +144,7 @@ result<value> scalar_from_text(std::string_view text, const field_converter& con
       return value(text == "t" || text == "1" || text == "true");
     case field_kind::bytes: {
       if (form.is_opaque) return converter.from_bytes(text);
-      const auto bytes = text.starts_with("\\x") ? from_hex(text.substr(2)) : std::nullopt;
+      const auto bytes = text.starts_with("\\x") ? values::from_hex(text.substr(2)) : std::nullopt;
       if (!bytes) return unconvertible(text);
       return converter.from_bytes(*bytes);
     }

@@ -5,6 +5,8 @@
 #include <random>
 #include <set>
 
+#include "core/values/hex.hpp"
+
 namespace moldau::connectors::cdc::mysql {
 namespace {
 
@@ -54,7 +56,7 @@ TEST(GtidSet, KeepsTheLastGtidOfEachMariadbDomain) {
 }
 
 TEST(GtidSet, EncodesRangesWithAnExclusiveEnd) {
-  EXPECT_EQ(hex_text(gtid_set::parse(some_uuid + ":1-5", flavor::mysql)->encode()),
+  EXPECT_EQ(values::to_hex(gtid_set::parse(some_uuid + ":1-5", flavor::mysql)->encode()),
             "0100000000000000"
             "3e11fa4771ca11e19e33c80aa9429562"
             "0100000000000000"

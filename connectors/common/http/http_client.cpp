@@ -6,7 +6,6 @@
 
 #include <algorithm>
 #include <array>
-#include <cctype>
 #include <charconv>
 #include <chrono>
 #include <cstdio>
@@ -15,6 +14,8 @@
 #include <memory>
 #include <span>
 #include <utility>
+
+#include "core/values/letter_case.hpp"
 
 namespace moldau::connectors {
 
@@ -190,8 +191,7 @@ struct http_client::transfer {
       std::from_chars(data + std::min(line.find(' '), size - 1) + 1, data + size, state.response.status);
     } else if (const std::size_t colon = line.find(':'); colon != std::string_view::npos) {
       if (state.response.headers.size() >= 1000) return state.fail("The response has more than 1000 headers");
-      std::string name(line.substr(0, colon));
-      for (char& one : name) one = static_cast<char>(std::tolower(static_cast<unsigned char>(one)));
+      std::string name = values::lower_case(line.substr(0, colon));
       state.response.headers.emplace_back(std::move(name), connect::detail::trim(line.substr(colon + 1)));
     }
     return size;

@@ -3,9 +3,9 @@
 #include <curl/curl.h>
 
 #include <algorithm>
-#include <cctype>
 #include <memory>
 
+#include "core/values/letter_case.hpp"
 #include "core/values/percent_encoding.hpp"
 #include "moldau/connect/connector.hpp"
 
@@ -64,8 +64,7 @@ std::string origin_of(const std::string& url) {
   if (url.contains('\0') || curl_url_set(parsed.get(), CURLUPART_URL, url.c_str(), 0) != CURLUE_OK) return {};
   const std::string scheme = part_of(parsed, CURLUPART_SCHEME);
   if (scheme != "http" && scheme != "https") return {};
-  std::string host = part_of(parsed, CURLUPART_HOST);
-  for (char& one : host) one = static_cast<char>(std::tolower(static_cast<unsigned char>(one)));
+  std::string host = values::lower_case(part_of(parsed, CURLUPART_HOST));
   return scheme + "://" + host + ":" + part_of(parsed, CURLUPART_PORT, CURLU_DEFAULT_PORT);
 }
 

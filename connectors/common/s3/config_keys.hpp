@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "core/values/letter_case.hpp"
 #include "moldau/connect/config.hpp"
 
 /// Short forms for defining and reading settings.
@@ -54,10 +55,8 @@ inline void add_group(connect::config_definition& to, const char* group, connect
 /// A bound for times and sizes that keeps sums and products within 64 bits.
 inline constexpr double large_number = 1e15;
 
-inline std::string lower_case(std::string text) {
-  for (char& one : text) one = one >= 'A' && one <= 'Z' ? static_cast<char>(one - 'A' + 'a') : one;
-  return text;
-}
+using values::lower_case;
+
 inline std::string trimmed(const connect::settings& with, std::string_view key) {
   return std::string(connect::detail::trim(with.text(key)));
 }

@@ -9,8 +9,9 @@
 #include <vector>
 
 #include "common/http/http_client.hpp"
+#include "core/values/iso_time.hpp"
 #include "core/values/json.hpp"
-#include "iso_time.hpp"
+#include "moldau/connect/config.hpp"
 #include "s3_xml.hpp"
 #include "signature.hpp"
 
@@ -55,11 +56,11 @@ result<std::string> read_token(const std::string& file) {
 
 /// Messages never quote the response, which may hold secrets.
 result<credentials> checked_credentials(credentials found, std::string_view expiration, const std::string& service) {
-  const auto expiry_ms = parse_iso_time(expiration);
-  if (found.access_key.empty() || found.secret_key.empty() || (!expiration.empty() && !expiry_ms)) {
+  const auto expiry = values::parse_iso_time(connect::detail::trim(expiration));
+  if (found.access_key.empty() || found.secret_key.empty() || (!expiration.empty() && !expiry)) {
     return connect::retriable("The response of " + service + " has no complete credentials");
   }
-  if (expiry_ms) found.expiry_s = *expiry_ms / 1000;
+  if (expiry) found.expiry_s = expiry->ms / 1000;
   return found;
 }
 

@@ -10,6 +10,7 @@
 #include <string_view>
 
 #include "config_keys.hpp"
+#include "core/values/hex.hpp"
 
 namespace moldau::connectors::s3 {
 namespace {
@@ -17,9 +18,7 @@ namespace {
 using sha256_hash = std::array<unsigned char, 32>;
 
 std::string hex_of(const sha256_hash& hash) {
-  std::string out;
-  for (const unsigned char one : hash) out += {"0123456789abcdef"[one >> 4U], "0123456789abcdef"[one & 15U]};
-  return out;
+  return values::to_hex({reinterpret_cast<const char*>(hash.data()), hash.size()});
 }
 
 std::string sha256_hex(std::string_view bytes) {

@@ -63,14 +63,6 @@ std::optional<host_port> read_host(std::string_view text, int default_port) {
 
 }  // namespace
 
-std::string lower_case(std::string_view text) {
-  std::string out(text);
-  for (char& one : out) {
-    if (one >= 'A' && one <= 'Z') one = static_cast<char>(one - 'A' + 'a');
-  }
-  return out;
-}
-
 result<database_url> parse_url(std::string_view text) {
   database_url out;
   std::string_view rest = connect::detail::trim(text);

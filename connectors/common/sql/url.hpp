@@ -6,6 +6,7 @@
 #include <string_view>
 #include <vector>
 
+#include "core/values/letter_case.hpp"
 #include "moldau/connect/connector.hpp"
 
 namespace moldau::connectors::sql {
@@ -41,8 +42,7 @@ struct database_url {
   }
 };
 
-/// Lowers ASCII letters only.
-[[nodiscard]] std::string lower_case(std::string_view text);
+using values::lower_case;
 
 /// Errors: a phrase that continues "The URL". It never quotes the URL, which may hold a password.
 [[nodiscard]] result<database_url> parse_url(std::string_view text);

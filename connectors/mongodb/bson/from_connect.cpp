@@ -1,9 +1,9 @@
 #include "mongodb/bson/from_connect.hpp"
 
-#include "common/code_point.hpp"
 #include "core/values/calendar.hpp"
 #include "core/values/java_text.hpp"
 #include "core/values/marked_times.hpp"
+#include "core/values/unicode.hpp"
 #include "moldau/connect/utf8.hpp"
 #include "mongodb/bson/json.hpp"
 #include "mongodb/bson/scalars.hpp"
@@ -16,9 +16,7 @@ std::uint64_t java_bucket(std::string_view name, std::size_t count) {
   std::uint32_t hash = 0;
   while (!name.empty()) {
     const std::size_t length = std::max<std::size_t>(connect::utf8_length(name), 1);
-    const char32_t code = code_point(name.substr(0, length));
-    if (code >= 0x10000) hash = hash * 31 + 0xd800 + ((code - 0x10000) >> 10U);
-    hash = hash * 31 + (code >= 0x10000 ? 0xdc00 + (code & 0x3ffU) : code);
+    for (const char16_t unit : values::to_utf16(values::code_point(name.substr(0, length)))) hash = hash * 31 + unit;
     name.remove_prefix(length);
   }
   std::size_t buckets = 16;

@@ -1,8 +1,9 @@
 #include <cmath>
 
-#include "common/code_point.hpp"
 #include "core/values/base64.hpp"
+#include "core/values/hex.hpp"
 #include "core/values/java_text.hpp"
+#include "core/values/unicode.hpp"
 #include "moldau/connect/utf8.hpp"
 #include "mongodb/bson/json.hpp"
 #include "mongodb/bson/scalars.hpp"
@@ -109,15 +110,11 @@ class json_writer {
       return out_.push_back("\"\\bfnrt"[at]);
     }
     if (is_plain_in_java(sequence)) return put(sequence);
-    const auto put_unit = [&](char32_t unit) {
+    for (const char16_t unit : values::to_utf16(values::code_point(sequence))) {
       const char bytes[] = {static_cast<char>(unit >> 8U), static_cast<char>(unit)};
       put("\\u");
-      append_hex(out_, {bytes, 2});
-    };
-    const char32_t code = code_point(sequence);
-    if (code < 0x10000) return put_unit(code);
-    put_unit(0xd800 + ((code - 0x10000) >> 10U));
-    put_unit(0xdc00 + (code & 0x3ffU));
+      values::append_hex(out_, {bytes, 2});
+    }
   }
 
   void write_integer(const bson_view& one, std::string_view wrapper) {
@@ -148,7 +145,7 @@ class json_writer {
 
   void write_object_id(std::string_view bytes) {
     put(mode_ == json_mode::simplified ? "\"" : R"({"$oid": ")");
-    append_hex(out_, bytes);
+    values::append_hex(out_, bytes);
     put(mode_ == json_mode::simplified ? "\"" : "\"}");
   }
 

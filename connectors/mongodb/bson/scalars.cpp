@@ -6,10 +6,11 @@
 #include <atomic>
 
 #include "common/assert.hpp"
-#include "common/code_point.hpp"
 #include "common/sql/times.hpp"
 #include "core/values/calendar.hpp"
+#include "core/values/hex.hpp"
 #include "core/values/java_pattern.hpp"
+#include "core/values/unicode.hpp"
 
 namespace moldau::connectors::mongodb {
 
@@ -36,39 +37,19 @@ result<bson_value> parse_decimal128(std::string_view text) {
   return out;
 }
 
-void append_hex(std::string& to, std::string_view bytes) {
-  std::size_t at = to.size();
-  to.resize(at + 2 * bytes.size());
-  for (const char one : bytes) {
-    to[at++] = "0123456789abcdef"[static_cast<unsigned char>(one) >> 4U];
-    to[at++] = "0123456789abcdef"[static_cast<unsigned char>(one) & 15U];
-  }
-}
-
-std::optional<std::string> parse_hex(std::string_view text) {
-  if (text.size() % 2 != 0) return std::nullopt;
-  std::string out;
-  for (const char* at = text.data(); at != text.data() + text.size(); at += 2) {
-    std::uint8_t byte = 0;
-    if (std::from_chars(at, at + 2, byte, 16).ptr != at + 2) return std::nullopt;
-    out.push_back(static_cast<char>(byte));
-  }
-  return out;
-}
-
 std::optional<bson_value> parse_uuid(std::string_view text) {
   std::string digits(text);
   if (text.size() == 36 && text[8] == '-' && text[13] == '-' && text[18] == '-' && text[23] == '-') {
     std::erase(digits, '-');
   }
-  const auto bytes = parse_hex(digits);
+  const auto bytes = values::from_hex(digits);
   if (!bytes || bytes->size() != 16) return std::nullopt;
   return bson_value::of_binary(*bytes, uuid_subtype);
 }
 
 std::string uuid_text(std::string_view bytes) {
   std::string out;
-  append_hex(out, bytes);
+  values::append_hex(out, bytes);
   for (const std::size_t at : {8U, 13U, 18U, 23U}) out.insert(at, 1, '-');
   return out;
 }
@@ -106,7 +87,7 @@ std::optional<std::int64_t> parse_iso_time_ms(std::string_view text) {
 bool is_plain_in_java(std::string_view utf8_sequence) {
   enum class verdict : std::uint8_t { unknown, plain, escaped };
   static std::atomic<verdict> known[0x10000];
-  const char32_t code = code_point(utf8_sequence);
+  const char32_t code = values::code_point(utf8_sequence);
   if (code >= std::size(known)) return false;
   if (known[code].load(std::memory_order_relaxed) == verdict::unknown) {
     static const auto plain = values::java_pattern::compile(R"([\p{Lu}\p{Ll}\p{Lt}\p{Lo}\p{N}\p{Zs}\p{P}\p{S}])");

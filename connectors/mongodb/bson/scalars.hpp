@@ -13,9 +13,6 @@ inline constexpr std::uint8_t uuid_subtype = 4;
 /// Errors: `bad_data` if the text isn't a number, or if a digit would be lost.
 [[nodiscard]] result<bson_value> parse_decimal128(std::string_view text);
 
-void append_hex(std::string& to, std::string_view bytes);
-[[nodiscard]] std::optional<std::string> parse_hex(std::string_view text);
-
 /// 32 hexadecimal digits, with or without the usual dashes.
 [[nodiscard]] std::optional<bson_value> parse_uuid(std::string_view text);
 [[nodiscard]] std::string uuid_text(std::string_view bytes);

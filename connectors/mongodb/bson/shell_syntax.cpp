@@ -3,6 +3,7 @@
 #include <map>
 
 #include "core/values/base64.hpp"
+#include "core/values/hex.hpp"
 #include "core/values/json.hpp"
 #include "mongodb/bson/scalars.hpp"
 
@@ -28,7 +29,7 @@ std::optional<Number> integer_in(const bson_view& from) {
 
 maybe_value binary_value(const bson_view& base64, const bson_view& subtype) {
   const auto content = values::from_base64(base64.text());
-  const auto digits = parse_hex((subtype.text().size() == 1 ? "0" : "") + std::string(subtype.text()));
+  const auto digits = values::from_hex((subtype.text().size() == 1 ? "0" : "") + std::string(subtype.text()));
   std::optional<std::uint8_t> number;
   if (subtype.is_integer()) number = integer_in<std::uint8_t>(subtype);
   if (digits && digits->size() == 1) number = static_cast<std::uint8_t>(digits->front());
@@ -61,7 +62,7 @@ maybe_value code_value(const bson_view& code, const bson_view& scope) {
 /// Nothing if the content doesn't suit the wrapper, and a missing value if `name` is no wrapper.
 maybe_value unwrap_single(std::string_view name, const bson_view& content) {
   if (name == "$oid") {
-    const auto bytes = parse_hex(content.text());
+    const auto bytes = values::from_hex(content.text());
     return bytes && bytes->size() == 12 ? maybe_value({bson_type::object_id, *bytes}) : std::nullopt;
   }
   if (name == "$date") {

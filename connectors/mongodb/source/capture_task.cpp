@@ -5,6 +5,7 @@
 #include "common/assert.hpp"
 #include "core/values/backoff.hpp"
 #include "core/values/base64.hpp"
+#include "core/values/hex.hpp"
 #include "mongodb/bson/scalars.hpp"
 #include "mongodb/source/dotted_names.hpp"
 #include "mongodb/source/oplog_history.hpp"
@@ -144,7 +145,7 @@ result<void> capture_task::check_replica_set() {
   const auto reply = connection_->run("admin", bson_builder().add_int32("replSetGetConfig", 1).finish(), server);
   if (!reply && reply.error().retriable()) return std::unexpected(reply.error());
   std::string id;
-  if (reply) append_hex(id, bson_view::of(*reply)["config"]["settings"]["replicaSetId"].bytes);
+  if (reply) values::append_hex(id, bson_view::of(*reply)["config"]["settings"]["replicaSetId"].bytes);
   if (id.empty()) {
     if (!std::exchange(has_reported_unknown_set_, true)) {
       context_->log(severity::info,

@@ -2,6 +2,7 @@
 
 #include "../aiven_config.hpp"
 #include "common/topic_lookup.hpp"
+#include "core/values/iso_time.hpp"
 #include "drivers.hpp"
 #include "moldau/connect/decimal.hpp"
 
@@ -103,7 +104,8 @@ TEST_F(S3Sink, TimeFoldersFollowTheZoneAndJodasYear) {
                                           Key("topics/t/year=2024/month=12/day=30/hour=23/t+0+0000000000.json"),
                                           Key("topics/t/year=2024/month=12/day=31/hour=00/t+0+0000000001.json")));
   EXPECT_EQ(driver_->worker.reported.size(), 1U);
-  EXPECT_EQ(joda_pattern::compile("'o''clock'=H xxxx-'W'ww-e MMM yy DDD")->format(*parse_iso_time("2024-12-30 07:00")),
+  EXPECT_EQ(joda_pattern::compile("'o''clock'=H xxxx-'W'ww-e MMM yy DDD")
+                ->format(values::parse_iso_time("2024-12-30 07:00")->ms),
             "o'clock=7 2025-W01-1 Dec 24 365");
 }
 

@@ -9,6 +9,7 @@
 #include "connect/url_secrets.hpp"
 #include "core/values/base64.hpp"
 #include "core/values/change_event.hpp"
+#include "core/values/hex.hpp"
 #include "core/wire/decompression_limit.hpp"
 #include "moldau/connect/utf8.hpp"
 #include "sql/records/reader.hpp"
@@ -219,7 +220,7 @@ void record_decoder::set_text(bytes_view bytes, std::string_view format, const s
   } else {
     matches = matches || search_.is_in_hex_of(text);
     out.format = "hex";
-    out.text = hex_of(text.substr(0, settings_.text_bytes_max / 2));
+    out.text = values::to_hex(text.substr(0, settings_.text_bytes_max / 2));
     out.is_truncated = out.text.size() < text.size() * 2;
   }
 }

@@ -2,11 +2,11 @@
 
 #include <fmt/format.h>
 
-#include <charconv>
 #include <utility>
 
 #include "admin/console/number_formats.hpp"
 #include "core/schema/formats/schema_cache.hpp"
+#include "core/values/hex.hpp"
 #include "moldau/schema/framing.hpp"
 
 namespace moldau::console {
@@ -14,16 +14,8 @@ namespace {
 
 result<std::string> bytes_of_hex(std::string digits, const std::string& part) {
   std::erase_if(digits, [](char one) { return one == ' ' || one == '\n' || one == '\r' || one == '\t'; });
-  std::string out;
-  for (std::size_t at = 0; at < digits.size(); at += 2) {
-    unsigned char byte = 0;
-    const char* const first = digits.data() + at;
-    if (at + 1 == digits.size() || std::from_chars(first, first + 2, byte, 16).ptr != first + 2) {
-      return fail(errc::invalid_argument, fmt::format("The {} must be pairs of hexadecimal digits.", part));
-    }
-    out.push_back(static_cast<char>(byte));
-  }
-  return out;
+  if (auto bytes = values::from_hex(digits)) return *std::move(bytes);
+  return fail(errc::invalid_argument, fmt::format("The {} must be pairs of hexadecimal digits.", part));
 }
 
 struct chosen_schema {

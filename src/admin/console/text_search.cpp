@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "admin/console/graph.hpp"
+#include "core/values/hex.hpp"
 #include "core/values/json_cursor.hpp"
 
 namespace moldau::console {
@@ -50,7 +51,8 @@ bool text_search::is_in(std::string_view text) const {
 
 bool text_search::is_in_hex_of(std::string_view bytes) const {
   return filter_.find_first_not_of("0123456789abcdefABCDEF") == std::string::npos &&
-         is_in_any_window(bytes, filter_.size(), [&](std::string_view window) { return is_in(hex_of(window)); });
+         is_in_any_window(bytes, filter_.size(),
+                          [&](std::string_view window) { return is_in(values::to_hex(window)); });
 }
 
 bool text_search::is_in_json(std::string_view json) const {
@@ -63,17 +65,6 @@ bool text_search::is_in_json(std::string_view json) const {
   const std::string_view valid = values::json_cursor(json).take_value();
   std::string unescaped;
   return values::append_unescaped_json(unescaped, valid) && is_in_any_layout(unescaped);
-}
-
-std::string hex_of(std::string_view bytes) {
-  constexpr std::string_view digits = "0123456789abcdef";
-  std::string out;
-  out.reserve(bytes.size() * 2);
-  for (const unsigned char one : bytes) {
-    out += digits[one >> 4U];
-    out += digits[one & 15U];
-  }
-  return out;
 }
 
 }  // namespace moldau::console

@@ -22,6 +22,4 @@ class text_search {
   std::string compact_;
 };
 
-[[nodiscard]] std::string hex_of(std::string_view bytes);
-
 }  // namespace moldau::console

@@ -8,6 +8,7 @@
 #include "connect/data/guess.hpp"
 #include "core/values/java_text.hpp"
 #include "core/values/numbers.hpp"
+#include "core/values/unicode.hpp"
 #include "moldau/connect/connector.hpp"
 #include "moldau/connect/decimal.hpp"
 #include "moldau/connect/utf8.hpp"
@@ -27,35 +28,6 @@ constexpr std::size_t width_of(value_kind kind) {
     default:
       return 8;
   }
-}
-
-std::string latin1_to_utf8(std::string_view text) {
-  std::string out;
-  for (const char one : text) {
-    const auto code = static_cast<unsigned char>(one);
-    if (code < 0x80) {
-      out.push_back(one);
-    } else {
-      out.push_back(static_cast<char>(0xc0U | (code >> 6U)));
-      out.push_back(static_cast<char>(0x80U | (code & 0x3fU)));
-    }
-  }
-  return out;
-}
-
-result<std::string> utf8_to_latin1(std::string_view text) {
-  std::string out;
-  for (std::size_t i = 0; i < text.size(); ++i) {
-    const auto code = static_cast<unsigned char>(text[i]);
-    if (code < 0x80) {
-      out.push_back(text[i]);
-    } else if ((code & 0xfeU) == 0xc2U && utf8_length(text.substr(i)) == 2) {
-      out.push_back(static_cast<char>(((code & 3U) << 6U) | (static_cast<unsigned char>(text[++i]) & 0x3fU)));
-    } else {
-      return bad_data("the text has a character that ISO-8859-1 lacks");
-    }
-  }
-  return out;
 }
 
 /// A header gets a type only if that is written as the same text: "1.10" must not become 1.1.
@@ -101,7 +73,9 @@ result<std::optional<bytes_view>> string_converter::lend(const schema&, const va
   text_ = values::java_text(in);
   if (is_ascii_ && ascii_length(text_) < text_.size()) return bad_data("the text has a character that US-ASCII lacks");
   if (is_latin1_) {
-    MOLDAU_TRY_ASSIGN(text_, utf8_to_latin1(text_));
+    auto latin1 = values::utf8_to_latin1(text_);
+    if (!latin1) return bad_data("the text has a character that ISO-8859-1 lacks");
+    text_ = *std::move(latin1);
   }
   return as_bytes(text_);
 }
@@ -109,7 +83,7 @@ result<typed_value> string_converter::from_bytes(std::string_view, std::optional
   static const schema type = schema::string().optional();
   if (!in) return typed_value{type, {}};
   if (is_ascii_ && ascii_length(as_text(*in)) < in->size()) return bad_data("the message isn't US-ASCII");
-  return typed_value{type, is_latin1_ ? value(latin1_to_utf8(as_text(*in))) : value(as_text(*in))};
+  return typed_value{type, is_latin1_ ? value(values::latin1_to_utf8(as_text(*in))) : value(as_text(*in))};
 }
 
 result<std::optional<bytes_view>> bytes_converter::lend(const schema& type, const value& in) {

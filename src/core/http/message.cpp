@@ -2,18 +2,9 @@
 
 #include <algorithm>
 
+#include "core/values/letter_case.hpp"
+
 namespace moldau::http {
-namespace {
-
-char lower(char c) {
-  return c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
-}
-
-bool same_without_case(std::string_view a, std::string_view b) {
-  return std::ranges::equal(a, b, {}, lower, lower);
-}
-
-}  // namespace
 
 std::string_view name(method verb) {
   switch (verb) {
@@ -39,7 +30,7 @@ std::string_view name(method verb) {
 
 std::optional<std::string_view> request::header(std::string_view name) const {
   for (const auto& [key, value] : headers) {
-    if (same_without_case(key, name)) return value;
+    if (values::equal_ignoring_case(key, name)) return value;
   }
   return std::nullopt;
 }

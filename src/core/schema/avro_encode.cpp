@@ -9,6 +9,7 @@
 #include "core/schema/definitions.hpp"
 #include "core/values/base64.hpp"
 #include "core/values/java_text.hpp"
+#include "core/values/unicode.hpp"
 #include "moldau/connect/decimal.hpp"
 #include "moldau/connect/utf8.hpp"
 #include "moldau/schema/framing.hpp"
@@ -87,19 +88,6 @@ constexpr int branch_rank_max = 4;
 
 std::unexpected<error> ambiguous_value() {
   return invalid_data("the value fits more than one branch of its union");
-}
-
-std::optional<std::string> from_latin1(std::string_view text) {
-  std::string out;
-  for (std::size_t i = 0; i < text.size(); ++i) {
-    auto code = static_cast<unsigned>(static_cast<unsigned char>(text[i]));
-    if (code >= 0x80) {
-      if (code > 0xc3 || ++i == text.size()) return std::nullopt;
-      code = (code & 3U) << 6U | (static_cast<unsigned char>(text[i]) & 0x3fU);
-    }
-    out.push_back(static_cast<char>(code));
-  }
-  return out;
 }
 
 /// "12.34", as `decode` prints a decimal.
@@ -255,7 +243,7 @@ class encoder {
     if (as.scale && !(is_text && is_latin1)) return write_decimal(as, from);
     if (!is_text || options_.from == notation::native) return mismatch(as, from);
     const bool is_base64 = options_.from == notation::json;
-    const auto bytes = is_base64 ? values::from_base64(from.text()) : from_latin1(from.text());
+    const auto bytes = is_base64 ? values::from_base64(from.text()) : values::utf8_to_latin1(from.text());
     if (!bytes) return invalid_data(is_base64 ? "bytes must be base64" : "bytes must be characters up to U+00FF");
     // Stored schemas have defaults that fail these checks.
     if (as.scale && options_.from == notation::avro_json) {

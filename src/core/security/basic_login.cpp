@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <cctype>
 #include <chrono>
 #include <map>
 #include <memory>
@@ -15,6 +14,7 @@
 #include "core/security/password_hash.hpp"
 #include "core/security/sasl/scram_keys.hpp"
 #include "core/values/base64.hpp"
+#include "core/values/letter_case.hpp"
 
 namespace moldau::security {
 namespace {
@@ -23,8 +23,7 @@ namespace {
 std::string basic_credentials(const http::request& request) {
   constexpr std::string_view scheme = "basic ";
   std::string_view header = request.header("Authorization").value_or("");
-  const auto lower = [](unsigned char letter) { return static_cast<char>(std::tolower(letter)); };
-  if (!std::ranges::equal(header.substr(0, scheme.size()), scheme, {}, lower)) return {};
+  if (!values::equal_ignoring_case(header.substr(0, scheme.size()), scheme)) return {};
   header.remove_prefix(scheme.size());
   while (header.starts_with(' ')) header.remove_prefix(1);
   std::string given = values::from_base64(header).value_or("");

@@ -3,6 +3,7 @@
 #include <charconv>
 #include <optional>
 
+#include "core/values/unicode.hpp"
 #include "moldau/connect/utf8.hpp"
 
 namespace moldau::values {
@@ -26,13 +27,6 @@ std::optional<std::uint32_t> take_code_unit(std::string_view& text) {
   return out;
 }
 
-void append_code_point(std::string& to, std::uint32_t point) {
-  constexpr std::array first_bits = {0x00U, 0xc0U, 0xe0U, 0xf0U};
-  unsigned more = point < 0x80 ? 0 : point < 0x800 ? 1 : point < 0x10000 ? 2 : 3;
-  to.push_back(static_cast<char>(first_bits[more] | (point >> (6 * more))));
-  while (more-- > 0) to.push_back(static_cast<char>(0x80U | ((point >> (6 * more)) & 0x3fU)));
-}
-
 }  // namespace
 
 bool append_unescaped_json(std::string& to, std::string_view content) {
@@ -44,11 +38,11 @@ bool append_unescaped_json(std::string& to, std::string_view content) {
       to.push_back(short_escape_bytes.at(short_escape_letters.find(content.at(1))));
       content.remove_prefix(2);
     } else if ((*unit & 0xf800U) != 0xd800U) {
-      append_code_point(to, *unit);
+      append_utf8(to, *unit);
     } else {
       const std::uint32_t low = take_code_unit(content).value_or(0);
       if (*unit >= 0xdc00U || (low & 0xfc00U) != 0xdc00U) return false;
-      append_code_point(to, 0x10000U + ((*unit & 0x3ffU) << 10U) + (low & 0x3ffU));
+      append_utf8(to, 0x10000U + ((*unit & 0x3ffU) << 10U) + (low & 0x3ffU));
     }
   }
   to.append(content);

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "core/values/base64.hpp"
+#include "core/values/hex.hpp"
 #include "core/values/json.hpp"
 
 namespace moldau::values {
@@ -13,12 +14,7 @@ value_placeholder::value_placeholder(std::string_view text) : text_(text) {
   std::string url_safe = base64;
   std::ranges::replace(url_safe, '+', '-');
   std::ranges::replace(url_safe, '/', '_');
-  std::string hex;
-  for (const char one : text) {
-    hex += "0123456789abcdef"[static_cast<unsigned char>(one) >> 4U];
-    hex += "0123456789abcdef"[static_cast<unsigned char>(one) & 15U];
-  }
-  forms_ = {text_, base64, url_safe, hex, as_json()};
+  forms_ = {text_, base64, url_safe, to_hex(text), as_json()};
 }
 
 std::string value_placeholder::as_json() const {

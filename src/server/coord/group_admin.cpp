@@ -1,9 +1,9 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <cctype>
 #include <utility>
 
+#include "core/config/text.hpp"
 #include "core/wire/coordinator/group_metadata_key.hpp"
 #include "core/wire/coordinator/offset_commit_key.hpp"
 #include "server/coord/consumer_reconcile.hpp"
@@ -38,18 +38,6 @@ namespace records = wire::coordinator;
 /// KIP-1043: from here on a group that isn't there is an error; before, it is dead.
 constexpr std::int16_t missing_group_is_error_since = 6;
 
-std::string_view trimmed(std::string_view text) {
-  const auto is_space = [](char c) { return static_cast<unsigned char>(c) <= ' '; };
-  while (!text.empty() && is_space(text.front())) text.remove_prefix(1);
-  while (!text.empty() && is_space(text.back())) text.remove_suffix(1);
-  return text;
-}
-
-bool is_same(std::string_view a, std::string_view b) {
-  const auto lower = [](char c) { return std::tolower(static_cast<unsigned char>(c)); };
-  return std::ranges::equal(a, b, {}, lower, lower);
-}
-
 /// All that `listed_group::state` and `type` may be.
 constexpr std::string_view states[] = {"Empty", "PreparingRebalance", "CompletingRebalance", "Stable",
                                        "Dead",  "Assigning",          "Reconciling",         "NotReady"};
@@ -57,7 +45,7 @@ constexpr std::string_view types[] = {"classic", "consumer", "share", "streams"}
 
 unsigned bit_of(std::span<const std::string_view> known, std::string_view name) {
   for (unsigned i = 0; i < known.size(); ++i) {
-    if (is_same(known[i], name)) return 1U << i;
+    if (config::equal_ignoring_case(known[i], name)) return 1U << i;
   }
   return 0;
 }
@@ -71,8 +59,8 @@ record group_tombstone(std::string_view group) {
 group_filter::group_filter(std::span<const std::string_view> of_state, std::span<const std::string_view> of_type) {
   if (!of_state.empty()) states_ = 0;
   if (!of_type.empty()) types_ = 0;
-  for (const std::string_view name : of_state) states_ |= bit_of(states, trimmed(name));
-  for (const std::string_view name : of_type) types_ |= bit_of(types, trimmed(name));
+  for (const std::string_view name : of_state) states_ |= bit_of(states, config::trimmed(name));
+  for (const std::string_view name : of_type) types_ |= bit_of(types, config::trimmed(name));
 }
 
 bool group_filter::takes(const listed_group& one) const {

@@ -7,6 +7,7 @@
 #include <cstdint>
 
 #include "core/values/json_cursor.hpp"
+#include "core/values/unicode.hpp"
 #include "moldau/connect/utf8.hpp"
 
 namespace moldau::http_produce {
@@ -18,19 +19,14 @@ constexpr std::size_t code_unit_digits = 4;
 
 /// Jackson escapes control characters and surrogates, and writes other characters in UTF-8.
 void append_code_unit(std::string& to, std::uint32_t unit) {
-  const auto add = [&](std::uint32_t byte) { to += static_cast<char>(byte); };
   const std::size_t known =
       unit < 0x80 && unit != '/' ? escaped_bytes.find(static_cast<char>(unit)) : std::string::npos;
   if (known != std::string::npos) {
     to += {'\\', escape_letters[known]};
   } else if (unit < ' ' || (unit >= 0xD800 && unit <= 0xDFFF)) {
     to += fmt::format("\\u{:04X}", unit);
-  } else if (unit < 0x80) {
-    add(unit);
   } else {
-    if (unit >= 0x800) add(0xE0U | (unit >> 12U));
-    add(unit >= 0x800 ? 0x80U | ((unit >> 6U) & 0x3FU) : 0xC0U | (unit >> 6U));
-    add(0x80U | (unit & 0x3FU));
+    values::append_utf8(to, unit);
   }
 }
 
@@ -56,10 +52,8 @@ std::string with_proxy_escapes(std::string_view json) {
       append_code_unit(out, static_cast<unsigned char>(escaped_bytes.at(escape_letters.find(json.at(1)))));
       length = 2;
     } else if (length == 4) {
-      std::uint32_t point = static_cast<unsigned char>(json.front()) & 0x07U;
-      for (const char byte : json.substr(1, 3)) point = (point << 6U) | (static_cast<unsigned char>(byte) & 0x3FU);
-      append_code_unit(out, 0xD800 + ((point - 0x10000) >> 10U));
-      append_code_unit(out, 0xDC00 + (point & 0x3FFU));
+      for (const char16_t unit : values::to_utf16(values::code_point(json.substr(0, length))))
+        append_code_unit(out, unit);
     } else {
       out += json.substr(0, length);
     }

@@ -9,12 +9,12 @@
 #include <set>
 
 #include "core/values/base64.hpp"
+#include "core/values/iso_time.hpp"
 #include "core/values/json.hpp"
 #include "moldau/connect/config.hpp"
 #include "moldau/connect/utf8.hpp"
 #include "server/http_produce/json_parts.hpp"
 #include "server/http_produce/json_syntax.hpp"
-#include "server/http_produce/timestamps.hpp"
 
 namespace moldau::http_produce {
 namespace {
@@ -351,8 +351,10 @@ result<void> read_v3_record(std::string_view json, bool has_id, record& out) {
   }
   MOLDAU_TRY_ASSIGN(const auto time, given.text("timestamp"));
   if (!time) return {};
-  out.timestamp_ms = parse_instant(*time);
-  if (out.timestamp_ms) return {};
+  if (const auto parsed = values::parse_iso_time(*time); parsed && parsed->has_offset && parsed->ms >= 0) {
+    out.timestamp_ms = parsed->ms;
+    return {};
+  }
   return fail(errc::invalid_argument, "\"timestamp\" must be a time since 1970 like 2026-01-31T12:00:00Z.");
 }
 

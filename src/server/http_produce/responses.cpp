@@ -5,8 +5,8 @@
 #include <algorithm>
 #include <vector>
 
+#include "core/values/iso_time.hpp"
 #include "core/values/json.hpp"
-#include "server/http_produce/timestamps.hpp"
 
 namespace moldau::http_produce {
 namespace {
@@ -70,7 +70,7 @@ value v3_report(const record& of, std::string_view cluster_id, bool is_batch) {
            {"topic_name", of.delivered.topic},
            {"partition_id", of.delivered.partition.value()},
            {"offset", of.delivered.offset.value()},
-           {"timestamp", format_instant(of.delivered.timestamp_ms)}};
+           {"timestamp", values::format_iso_time(of.delivered.timestamp_ms)}};
     if (!is_batch) out.emplace(out.begin(), "error_code", std::int32_t{200});
     add_v3_field(out, "key", of.key);
     add_v3_field(out, "value", of.value);

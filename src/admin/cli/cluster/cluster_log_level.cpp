@@ -1,5 +1,4 @@
 #include <algorithm>
-#include <cctype>
 #include <map>
 #include <string>
 #include <vector>
@@ -11,6 +10,7 @@
 #include "admin/cli/text/json_text.hpp"
 #include "admin/cli/text/table.hpp"
 #include "core/config/text.hpp"
+#include "core/values/letter_case.hpp"
 
 namespace moldau::cli {
 namespace {
@@ -27,9 +27,7 @@ result<std::string> exchange_log_level(client::admin& admin, broker_id broker, c
   MOLDAU_TRY(described[loggers]);
   for (const client::config_entry& one : *described[loggers]) {
     if (one.name != "root" || !one.value) continue;
-    std::string level = *one.value;
-    for (char& letter : level) letter = static_cast<char>(std::tolower(static_cast<unsigned char>(letter)));
-    return level;
+    return values::lower_case(*one.value);
   }
   return fail(errc::not_found, "it has no root logger");
 }

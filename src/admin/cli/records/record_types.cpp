@@ -6,6 +6,7 @@
 #include <iterator>
 
 #include "admin/cli/text/timestamps.hpp"
+#include "core/values/hex.hpp"
 #include "moldau/core/serde.hpp"
 
 namespace moldau::cli {
@@ -41,9 +42,7 @@ std::optional<key_in_window> window_of(record_type type, bytes_view bytes) {
 }
 
 std::string hex_of(bytes_view bytes) {
-  std::string out = "0x";
-  for (const std::byte each : bytes) fmt::format_to(std::back_inserter(out), "{:02x}", std::to_integer<unsigned>(each));
-  return out;
+  return "0x" + values::to_hex(as_text(bytes));
 }
 
 /// Calls `show` with the number, or returns false if the size is another's.

@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <cctype>
 #include <charconv>
 #include <cstdint>
 #include <initializer_list>
@@ -14,6 +13,7 @@
 #include "core/security/oauth/url.hpp"
 #include "core/security/sasl/jaas.hpp"
 #include "core/security/sasl/messages.hpp"
+#include "core/values/letter_case.hpp"
 
 namespace moldau::security::sasl {
 namespace {
@@ -62,7 +62,7 @@ class settings_reader {
   }
 
   bool flag(std::string_view property) {
-    const std::string value = upper_case(text({property}));
+    const std::string value = values::upper_case(text({property}));
     if (!value.empty() && value != "TRUE" && value != "FALSE")
       refuse(fmt::format("{} must be true or false", property));
     return value == "TRUE";
@@ -85,11 +85,6 @@ class settings_reader {
     return {};
   }
 
-  static std::string upper_case(std::string value) {
-    for (char& letter : value) letter = static_cast<char>(std::toupper(static_cast<unsigned char>(letter)));
-    return value;
-  }
-
  private:
   const property_map& properties_;
   std::set<std::string_view> read_;
@@ -98,7 +93,7 @@ class settings_reader {
 
 result<mechanism> read_mechanism(settings_reader& in) {
   const std::string value = in.text({"sasl.mechanism", "sasl.mechanisms"});
-  if (const auto known = parse_mechanism(settings_reader::upper_case(value))) return *known;
+  if (const auto known = parse_mechanism(values::upper_case(value))) return *known;
   // Kafka's default. Without a sign of Kerberos, the property has more likely been forgotten.
   if (value.empty() && in.mentions_kerberos()) return mechanism::gssapi;
   if (value.empty()) return fail(errc::invalid_config, fmt::format("set sasl.mechanism to {}", mechanism_names));
@@ -159,7 +154,7 @@ void refuse_other_grants(settings_reader& in, const jaas_entry& jaas) {
   const std::string grant = in.text({"sasl.oauthbearer.grant.type"});
   if (!grant.empty() && grant != "client_credentials")
     in.refuse("sasl.oauthbearer.grant.type must be client_credentials");
-  const std::string method = settings_reader::upper_case(in.text({"sasl.oauthbearer.method"}));
+  const std::string method = values::upper_case(in.text({"sasl.oauthbearer.method"}));
   if (!method.empty() && method != "OIDC" && method != "DEFAULT") {
     in.refuse("sasl.oauthbearer.method must be oidc or default");
   }
@@ -203,7 +198,7 @@ result<kerberos::settings> read_kerberos_settings(settings_reader& in, const jaa
   if (!jaas.module.empty()) {
     MOLDAU_TRY_ASSIGN(out, kerberos::read_login_options(jaas));
   }
-  if (settings_reader::upper_case(jaas.option("isInitiator")) == "FALSE") {
+  if (values::upper_case(jaas.option("isInitiator")) == "FALSE") {
     in.refuse("a Krb5LoginModule with isInitiator=false can't log in");
   }
   out.principal = in.text({"sasl.kerberos.principal"}, out.principal);
@@ -277,7 +272,7 @@ result<client_settings> read_client_settings(const property_map& properties, std
   } else {
     out.username = in.text({"sasl.username"}, jaas.option("username"));
     out.password = in.text({"sasl.password"}, jaas.option("password"));
-    if (settings_reader::upper_case(jaas.option("tokenauth")) == "TRUE") {
+    if (values::upper_case(jaas.option("tokenauth")) == "TRUE") {
       in.refuse("sasl.jaas.config asks for a delegation token (tokenauth), which isn't supported");
     }
   }

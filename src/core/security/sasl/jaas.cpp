@@ -6,6 +6,9 @@
 #include <cctype>
 #include <utility>
 
+#include "core/values/letter_case.hpp"
+#include "core/values/unicode.hpp"
+
 namespace moldau::security::sasl {
 namespace {
 
@@ -53,7 +56,7 @@ class jaas_parser {
     jaas_entry out;
     MOLDAU_TRY_ASSIGN(out.module, text("the class name of a login module"));
     MOLDAU_TRY_ASSIGN(std::string flag, text(flags));
-    for (char& letter : flag) letter = static_cast<char>(std::tolower(static_cast<unsigned char>(letter)));
+    flag = values::lower_case(flag);
     if (flag != "required" && flag != "requisite" && flag != "sufficient" && flag != "optional") return expected(flags);
     while (!take(';')) {
       MOLDAU_TRY_ASSIGN(const std::string key, text("an option or the closing ';' (put values in double quotes)"));
@@ -110,8 +113,7 @@ class jaas_parser {
     for (int more = first <= '3' ? 2 : 1; more > 0 && !rest_.empty() && is_octal(rest_[0]); --more) {
       code = code * 8 + static_cast<unsigned>(next() - '0');
     }
-    if (code >= 0x80) out += static_cast<char>(0xC0U | (code >> 6U));
-    out += static_cast<char>(code >= 0x80 ? 0x80U | (code & 0x3FU) : code);
+    values::append_utf8(out, code);
   }
 
   std::string_view whole_;

@@ -1,12 +1,12 @@
 #include "core/security/sasl/messages.hpp"
 
 #include <algorithm>
-#include <cctype>
 #include <charconv>
 #include <utility>
 
 #include "core/base/assert.hpp"
 #include "core/values/base64.hpp"
+#include "core/values/letter_case.hpp"
 
 namespace moldau::security::sasl {
 namespace {
@@ -128,8 +128,7 @@ std::optional<bearer_message> parse_bearer(std::string_view text) {
     std::string_view pair = take_field(text, '\1');
     if (!pair.contains('=')) return std::nullopt;
     if (take_field(pair, '=') != "auth") continue;
-    const auto same_letter = [](unsigned char a, char b) { return std::tolower(a) == b; };
-    if (!out.token.empty() || !std::ranges::equal(take_field(pair, ' '), std::string_view("bearer"), same_letter)) {
+    if (!out.token.empty() || !values::equal_ignoring_case(take_field(pair, ' '), "bearer")) {
       return std::nullopt;
     }
     while (pair.starts_with(' ')) pair.remove_prefix(1);

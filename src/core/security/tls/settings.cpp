@@ -5,11 +5,11 @@
 
 #include <algorithm>
 #include <array>
-#include <cctype>
 #include <initializer_list>
 #include <optional>
 
 #include "core/base/nearest.hpp"
+#include "core/values/letter_case.hpp"
 
 namespace moldau::security::tls {
 namespace {
@@ -59,10 +59,6 @@ std::string_view trim_blanks(std::string_view text) {
   return text.substr(first, text.find_last_not_of(" \t\r\n") - first + 1);
 }
 
-bool equal_ignoring_case(std::string_view a, std::string_view b) {
-  return std::ranges::equal(a, b, [](unsigned char x, unsigned char y) { return std::tolower(x) == std::tolower(y); });
-}
-
 std::vector<std::string> split_at_commas(std::string_view text) {
   std::vector<std::string> items;
   while (!text.empty()) {
@@ -100,7 +96,8 @@ class ssl_properties {
                                            std::initializer_list<std::string_view> choices) const {
     const std::string value = text(name);
     if (value.empty()) return 0;
-    const auto* found = std::ranges::find_if(choices, [&](auto each) { return equal_ignoring_case(each, value); });
+    const auto* found =
+        std::ranges::find_if(choices, [&](auto each) { return values::equal_ignoring_case(each, value); });
     if (found != choices.end()) return static_cast<std::size_t>(found - choices.begin());
     return fail(errc::invalid_config,
                 fmt::format("{} is '{}', but must be one of {}", name, value, fmt::join(choices, ", ")));

@@ -3,11 +3,11 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <cctype>
 #include <charconv>
 #include <utility>
 
 #include "core/config/text.hpp"
+#include "core/values/letter_case.hpp"
 
 namespace moldau::broker {
 namespace {
@@ -71,8 +71,7 @@ result<std::string> checked_user_name(std::string user, char letter_case) {
                 fmt::format("/U and /L in {} work for ASCII names only", kerberos_rules_property));
   }
   if (letter_case == 'U') return config::upper_case(user);
-  std::ranges::transform(user, user.begin(), [](unsigned char c) { return static_cast<char>(std::tolower(c)); });
-  return user;
+  return values::lower_case(user);
 }
 
 }  // namespace

@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <cctype>
 #include <initializer_list>
 #include <utility>
 
@@ -13,6 +12,7 @@
 #include "core/security/kerberos/library.hpp"
 #include "core/security/sasl/client_settings.hpp"
 #include "core/security/sasl/gssapi.hpp"
+#include "core/values/letter_case.hpp"
 #include "server/broker/authentication/kerberos_rules.hpp"
 
 namespace moldau::broker {
@@ -20,14 +20,8 @@ namespace {
 
 namespace sasl = security::sasl;
 
-std::string in_lower_case(std::string_view text) {
-  std::string out(text);
-  std::ranges::transform(out, out.begin(), [](unsigned char c) { return static_cast<char>(std::tolower(c)); });
-  return out;
-}
-
 std::string jaas_property(std::string_view listener, sasl::mechanism of) {
-  return in_lower_case(fmt::format("listener.name.{}.{}.sasl.jaas.config", listener, name(of)));
+  return values::lower_case(fmt::format("listener.name.{}.{}.sasl.jaas.config", listener, name(of)));
 }
 
 sasl::login_module module_of(sasl::mechanism of) {
@@ -42,7 +36,7 @@ result<std::vector<sasl::jaas_entry>> jaas_entries(const config::broker_config& 
                                                    std::string_view listener, sasl::mechanism of) {
   const std::string text = text_in(config::security_settings(config, listener, name(of)), "sasl.jaas.config");
   const bool has_prefix = !text.empty() && text != config::trimmed(config.string("sasl.jaas.config"));
-  auto section = file.find(in_lower_case(listener) + ".KafkaServer");
+  auto section = file.find(values::lower_case(listener) + ".KafkaServer");
   if (section == file.end()) section = file.find("KafkaServer");
   std::vector<sasl::jaas_entry> entries;
   if (!has_prefix && section != file.end()) {

@@ -3,10 +3,10 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <cctype>
 #include <utility>
 
 #include "core/config/text.hpp"
+#include "core/values/letter_case.hpp"
 
 namespace moldau::broker {
 namespace {
@@ -73,9 +73,7 @@ result<std::string> principal_mapper::user_of(std::string_view subject) const {
       return fail(errc::invalid_config, "/U and /L in ssl.principal.mapping.rules work for ASCII names only");
     }
     if (each.letter_case == 'U') return config::upper_case(user);
-    if (each.letter_case == 'L') {
-      std::ranges::transform(user, user.begin(), [](unsigned char c) { return static_cast<char>(std::tolower(c)); });
-    }
+    if (each.letter_case == 'L') return values::lower_case(user);
     return user;
   }
   return fail(errc::invalid_config, "no rule of ssl.principal.mapping.rules matches it");

@@ -8,7 +8,6 @@
 #include "server/http_produce/json_parts.hpp"
 #include "server/http_produce/json_syntax.hpp"
 #include "server/http_produce/responses.hpp"
-#include "server/http_produce/timestamps.hpp"
 
 namespace moldau::http_produce {
 namespace {
@@ -163,15 +162,12 @@ TEST(RestResponses, AShipperIsToldToRetryOnlyIfThatMayHelp) {
   EXPECT_EQ(produce_response(done, "c").status, 500);
 }
 
-TEST(RestTimestamps, AreReadBackAndInvalidOnesRefused) {
-  std::mt19937_64 random(1);
-  for (int i = 0; i < 1000; ++i) {
-    const auto ms = static_cast<std::int64_t>(random() % 253'402'300'800'000);
-    EXPECT_EQ(parse_instant(format_instant(ms)), ms);
-  }
-  for (const char* text :
+TEST(RestTimestamps, InvalidOnesAreRefused) {
+  for (const std::string text :
        {"", "2026-02-30T00:00:00Z", "2026-01-01T24:00:00Z", "2026-01-01T00:00:00", "1969-12-31T23:59:59Z"}) {
-    EXPECT_EQ(parse_instant(text), std::nullopt) << text;
+    const auto parsed = parse_v3_request(
+        post("application/json", R"({"value": {"type": "STRING", "data": "a"}, "timestamp": ")" + text + "\"}"));
+    EXPECT_TRUE(parsed.value().records.at(0).failure) << text;
   }
 }
 

@@ -5,13 +5,14 @@
 
 #include <algorithm>
 #include <array>
-#include <cctype>
 #include <charconv>
 #include <initializer_list>
 #include <optional>
 #include <ranges>
 #include <set>
 #include <utility>
+
+#include "core/values/letter_case.hpp"
 
 namespace moldau::streams {
 namespace {
@@ -46,7 +47,7 @@ bool is_security_property(std::string_view property) {
 constexpr std::string_view protocol_property = "security.protocol";
 
 std::optional<client::security_protocol> parse_security_protocol(std::string text) {
-  for (char& letter : text) letter = static_cast<char>(std::toupper(static_cast<unsigned char>(letter)));
+  text = values::upper_case(text);
   if (text == "PLAINTEXT") return client::security_protocol::plaintext;
   if (text == "SSL") return client::security_protocol::ssl;
   if (text == "SASL_PLAINTEXT") return client::security_protocol::sasl_plaintext;

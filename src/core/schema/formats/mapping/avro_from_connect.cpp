@@ -10,6 +10,7 @@
 #include "core/schema/formats/avro_decimals.hpp"
 #include "core/schema/formats/formats.hpp"
 #include "core/values/json.hpp"
+#include "core/values/unicode.hpp"
 
 namespace moldau::schema {
 
@@ -231,13 +232,7 @@ class avro_schema_writer {
     json_members members;
     if (from.kind() == value_kind::bytes || from.kind() == value_kind::decimal) {
       const value exact = from.kind() == value_kind::decimal ? rescaled(from, shape.scale()).value_or(from) : from;
-      std::string text;
-      for (const std::byte each : exact.bytes()) {
-        const auto code = std::to_integer<unsigned>(each);
-        if (code >= 0x80) text.push_back(static_cast<char>(0xc0U | code >> 6U));
-        text.push_back(static_cast<char>(code >= 0x80 ? 0x80U | (code & 0x3fU) : code));
-      }
-      return text;
+      return values::latin1_to_utf8(as_text(exact.bytes()));
     }
     if (from.kind() == value_kind::structure) {
       for (std::size_t i = 0; i < from.items().size(); ++i) {
