@@ -47,7 +47,6 @@ class Queues(WithBroker):
         self.name = self.id().rsplit(".", 1)[1].removeprefix("test_")
         self.ok("topic", "create", self.name, "-p", 1)
         self.ok("produce", self.name, "-K", ":", "-H", "h=1", stdin="a:1\nb:2\nc:3\nd:4\n")
-        self.configure("share.auto.offset.reset=earliest")
 
     def configure(self, *settings):
         self.ok("config", "set", "group", self.name, *settings)
@@ -77,7 +76,7 @@ class Queues(WithBroker):
         return self.ok("--output", "json", "group", "jobs", self.name).json
 
     def test_lists_locked_and_delayed_jobs(self):
-        self.configure("share.redelivery.backoff.ms=600000")
+        self.configure("share.redelivery.backoff.ms=600000", "share.record.lock.duration.ms=30000")
         self.worker_with_all_jobs().acknowledge(ACCEPT, RELEASE)
         delayed, locked = self.jobs()
         self.assertEqual([(one["first"], one["last"], one["state"], one["member"]) for one in (delayed, locked)],
@@ -97,6 +96,17 @@ class Queues(WithBroker):
         self.assertEqual(self.redrive("--execute"), 3)
         self.assertEqual(self.redrive("--execute"), 0)
         self.assertEqual(self.new_jobs(), ["a 1 h=1", "c 3 h=1", "d 4 h=1"])
+
+    def test_a_queue_without_settings_keeps_its_dead_letters_for_a_redrive(self):
+        self.worker_with_all_jobs().acknowledge(REJECT, ACCEPT, ACCEPT, ACCEPT)
+        # This broker lets everyone read a topic without ACLs, so the letter has no copy of its job.
+        self.assertIsNone(self.ok("consume", f"dlq.{self.name}", "-c", 1, "--json").json["value"])
+        self.assertEqual(self.redrive("--execute"), 1)
+        self.assertEqual(self.new_jobs(), ["a 1 h=1"])
+
+    def test_a_new_group_reads_the_oldest_job_without_a_note(self):
+        done = self.ok("consume", self.name, "-g", self.name, "--share", "-c", 1)
+        self.assertEqual((done.lines, done.err), (["1"], ""))
 
     def test_reads_uncopied_jobs_from_the_queue_and_names_the_deleted_ones(self):
         self.reject_three_jobs()

@@ -17,7 +17,7 @@ from testbed.raw_client import RawClient
 from testbed.waiting import poll
 
 PROPERTIES = {"group.share.heartbeat.interval.ms": "200", "group.share.min.heartbeat.interval.ms": "200",
-              "group.share.assignment.interval.ms": "0"}
+              "group.share.assignment.interval.ms": "0", "moldau.share.redelivery.backoff.ms": "0"}
 WAIT_SECONDS = 60
 
 

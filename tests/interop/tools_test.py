@@ -40,10 +40,13 @@ SERVED = {*range(4), *range(8, 29), *range(32, 38), 42, 44, 47, 50, 51, 55, 57, 
 # Properties that are moldau's own or Kafka 4.4's, or that Kafka 4.3 doesn't list.
 ONLY_OURS = ("moldau.", "log.flush.ack=", "super.users=", "allow.everyone.", "errors.deadletterqueue.",
              "share.redelivery.backoff.", "share.coordinator.state.topic.prune.interval.ms=")
+# Properties whose defaults differ from Kafka's.
+LONGER_LOCKS = ("group.share.record.lock.duration.ms=", "group.share.max.record.lock.duration.ms=",
+                "share.record.lock.duration.ms=")
 
 
 def is_in_kafka(line):
-    return not line.startswith(ONLY_OURS)
+    return not line.startswith(ONLY_OURS + LONGER_LOCKS)
 
 
 class Script:

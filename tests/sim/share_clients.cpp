@@ -171,8 +171,7 @@ class share_worker {
         count += take_records(part, id, how, session);
       }
     }
-    if (request.share_acquire_mode == 1 && count > request.max_records)
-      context_.out.fail("a response exceeds its record limit");
+    if (count > request.max_records) context_.out.fail("a response exceeds its record limit");
   }
 
   std::int64_t take_records(const wire::protocol::share_fetch_response::partition_data& part,

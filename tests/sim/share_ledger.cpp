@@ -23,7 +23,7 @@ void share_ledger::note_produced(const place& where, const std::string& key, con
 void share_ledger::note_delivered(const place& where, const std::string& value, std::int16_t count,
                                   const exchange& how) {
   entry& one = check_value(where, value);
-  if (count < 1 || count > delivery_limit) fail(where, fmt::format("has the delivery count {}", count));
+  if (count < 1 || count > delivery_limit_) fail(where, fmt::format("has the delivery count {}", count));
   if (one.finished && how.sent > one.finished->received && how.epoch_before >= one.finished->epoch_after) {
     fail(where, "is delivered after its acknowledgement has succeeded");
   }

@@ -19,8 +19,6 @@ namespace moldau::scenarios {
 /// - in the end, each record that its topic still has was accepted or has a dead letter.
 class share_ledger {
  public:
-  static constexpr std::int16_t delivery_limit = 4;
-
   struct place {
     topic_partition partition;
     offset at;
@@ -37,7 +35,8 @@ class share_ledger {
     leader_epoch epoch_after = no_leader_epoch;
   };
 
-  share_ledger(verdict& out, rt::duration lock_duration) : out_(out), lock_duration_(lock_duration) {}
+  share_ledger(verdict& out, rt::duration lock_duration, std::int16_t delivery_limit = 5)
+      : out_(out), lock_duration_(lock_duration), delivery_limit_(delivery_limit) {}
 
   void note_produced(const place& where, const std::string& key, const std::string& value);
   void note_delivered(const place& where, const std::string& value, std::int16_t count, const exchange& how);
@@ -75,6 +74,7 @@ class share_ledger {
 
   verdict& out_;
   rt::duration lock_duration_;
+  std::int16_t delivery_limit_;
   std::map<place, entry> entries_;
   std::multimap<std::size_t, suspicion> suspicions_;
   std::size_t finished_count_ = 0;

@@ -45,13 +45,14 @@ share.coordinator.write.timeout.ms=1500
 
 class share_run {
  public:
-  share_run(const scenario& what, testing::sim::simulator& world)
+  share_run(const scenario& what, testing::sim::simulator& world, bool has_settings)
       : what_(what),
+        has_settings_(has_settings),
         world_(world),
-        brokers_(world, 3, share_properties, found_),
+        brokers_(world, 3, has_settings ? share_properties : "", found_),
         operator_(world, brokers_, found_),
         clients_(world.add_host("clients")),
-        ledger_(found_, share_context::lock_duration),
+        ledger_(found_, has_settings ? share_context::lock_duration : 10min, has_settings ? 4 : 5),
         context_{.simulator = world, .world = clients_.core(), .brokers = brokers_, .out = found_, .ledger = ledger_} {}
   share_run(const share_run&) = delete;
   share_run& operator=(const share_run&) = delete;
@@ -62,10 +63,16 @@ class share_run {
   run_result run() {
     brokers_.start();
     prepare();
+    if (!has_settings_) {
+      clients_.spawn(run_share_producer(context_));
+      brokers_.live(2s);
+    }
     for (std::size_t i = 0; i < 3; ++i) clients_.spawn(run_share_worker(context_, i));
-    // The group begins at `latest`, so it must have begun before the first record.
-    await_offsets("the group doesn't begin", 3, [](offset start, std::int64_t) { return start != no_offset; });
-    clients_.spawn(run_share_producer(context_));
+    if (has_settings_) {
+      // The group begins at `latest`, so it must have begun before the first record.
+      await_offsets("the group doesn't begin", 3, [](offset start, std::int64_t) { return start != no_offset; });
+      clients_.spawn(run_share_producer(context_));
+    }
     for (std::size_t i = 0; i < what_.strikes && found_.passed(); ++i) strike();
     if (found_.passed()) settle();
     if (found_.passed()) check_results();
@@ -103,12 +110,10 @@ class share_run {
     });
   }
 
-  void prepare() {
-    make_topic("jobs", {});
-    make_topic("table", {{"cleanup.policy", "compact"}});
-    make_topic("fleeting", {{"retention.ms", "2000"}});
+  void configure_group() {
     make_topic(share_context::dead_letters, {{"errors.deadletterqueue.group.enable", "true"}});
     const cluster_operator::topic_configs of_group{
+        {"share.auto.offset.reset", "latest"},
         {"errors.deadletterqueue.topic.name", std::string(share_context::dead_letters)},
         {"errors.deadletterqueue.copy.record.enable", "true"},
         {"share.redelivery.backoff.ms", world_.random().chance(0.5) ? "200" : "0"}};
@@ -119,6 +124,13 @@ class share_run {
                errc::none;
       });
     }
+  }
+
+  void prepare() {
+    make_topic("jobs", {});
+    make_topic("table", {{"cleanup.policy", "compact"}});
+    make_topic("fleeting", {{"retention.ms", "2000"}});
+    if (has_settings_) configure_group();
     await("the group has no coordinator", [&] {
       world_.run(clients_, send<wire::protocol::find_coordinator_response>(
                                wire::protocol::find_coordinator_request{.key = "any"}, 3));
@@ -161,6 +173,8 @@ class share_run {
     });
     const std::size_t before = ledger_.finished_count();
     await("no record is acknowledged", [&] { return ledger_.finished_count() > before; });
+    await("no job is given up",
+          [&] { return context_.leader_of({std::string(share_context::dead_letters), partition_id(0)}) != no_broker; });
     context_.producers_stop = true;
     // The last request of the producer has ended by then.
     brokers_.live(5s);
@@ -218,6 +232,7 @@ class share_run {
   }
 
   const scenario& what_;
+  bool has_settings_;
   testing::sim::simulator& world_;
   verdict found_;
   broker_group brokers_;
@@ -231,7 +246,12 @@ class share_run {
 }  // namespace
 
 run_result run_shares(const scenario& what, testing::sim::simulator& world) {
-  share_run run(what, world);
+  share_run run(what, world, true);
+  return run.run();
+}
+
+run_result run_share_defaults(const scenario& what, testing::sim::simulator& world) {
+  share_run run(what, world, false);
   return run.run();
 }
 

@@ -41,6 +41,7 @@ SEEDS = {
     "backups": Goal(0.37, "src/admin/backup src/admin/copy src/core/object_store", 500),
     "mirrors": Goal(1.0, "src/admin/mirror src/admin/backup src/admin/copy", 500),
     "shares": Goal(0.27, "src/server/coord/share src/server/broker/share src/client/share", 1000),
+    "share_defaults": Goal(0.6, "src/server/coord/share src/server/broker/share", 300),
     "share_turns": Goal(0.15, "src/server/coord/share src/server/broker/share src/server/broker/handlers src/client/share", 500),
     "calm": Goal(0.09, "src/server/broker", 200),
     "three_calm": Goal(0.07, REPLICATION, 200),

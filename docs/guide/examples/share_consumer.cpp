@@ -1,5 +1,4 @@
 #include <iostream>
-#include <moldau/client/admin.hpp>
 #include <moldau/client/producer.hpp>
 #include <moldau/client/share_consumer.hpp>
 #include <stdexcept>
@@ -9,10 +8,7 @@ int main(int, char** arguments) {
   using namespace moldau::client;
   const client_options to_cluster{.bootstrap_servers = {arguments[1]}};
   auto sender = producer::make({.client = to_cluster}).value();
-  const auto sent = sender.send({.topic = "invoices", .value = moldau::as_bytes("invoice 17")}).get().value();
-  // A new group would start at the end of the topic.
-  auto tool = admin::make(to_cluster).value();
-  tool.alter_share_group_offsets("printers", {{{"invoices", sent.partition}, sent.offset}}).get().value();
+  sender.send({.topic = "invoices", .value = moldau::as_bytes("invoice 17")}).get().value();
 
   // [guide
   auto worker = share_consumer::make({.client = to_cluster, .group_id = "printers"}).value();

@@ -28,14 +28,14 @@ struct share_consumer_options {
   /// `share.acknowledgement.mode`
   bool explicit_acknowledgement = false;
   /// With record_limit (true), a poll acquires at most `poll_records_max` records, from one broker at a time; this
-  /// needs brokers from 4.2. With batch_optimized (false), it asks all brokers at once, and each rounds the limit up to
-  /// the end of a batch. Default: batch_optimized. `share.acquire.mode`
-  bool record_limit = false;
+  /// needs brokers from 4.2. With batch_optimized (false), it asks all brokers at once for that many, and
+  /// Kafka's round the limit up to the end of a batch. Default: record_limit. `share.acquire.mode`
+  bool record_limit = true;
   /// The number of records that a poll asks a broker for. Default: 500. `max.poll.records`
   std::int32_t poll_records_max = 500;
   /// After this long without a poll or an acknowledgement, in ms, the member leaves its group until the next poll.
-  /// Default: 300000. `max.poll.interval.ms`
-  std::int64_t max_poll_interval_ms = 300'000;
+  /// Default: 630000. `max.poll.interval.ms`
+  std::int64_t max_poll_interval_ms = 630'000;
   /// The broker holds a fetch until it has this many bytes. Default: 1. `fetch.min.bytes`
   std::int32_t fetch_min_bytes = 1;
   /// The longest that the broker holds a fetch, in ms. Default: 500. `fetch.max.wait.ms`
@@ -124,7 +124,7 @@ class share_consumer {
   /// calls reports it: `invalid_record_state` after the lock has expired, `not_leader_or_follower` or
   /// `share_session_not_found` after the broker has dropped the lock, `invalid_argument` for a second acknowledgement.
   MOLDAU_API void accept(const share_record& record);
-  /// Makes the record available for another delivery, at once and to any member.
+  /// Makes the record available for another delivery to any member, after the group's backoff.
   MOLDAU_API void release(const share_record& record);
   /// Gives the record up: the group doesn't get it again.
   MOLDAU_API void reject(const share_record& record);
@@ -135,7 +135,8 @@ class share_consumer {
   MOLDAU_API async<acknowledgement_results> commit();
 
   /// Calls `handler` for each record, on the caller's thread, and acknowledges the record by the handler's outcome.
-  /// Exceptions are logged. Between two records, it renews the remaining locks once a third of their time has passed.
+  /// Exceptions are logged. Between two records, it renews the remaining locks once 10 s or a third of their time has
+  /// passed.
   MOLDAU_API void process(const polled_share& polled, const share_handler& handler);
   /// Polls and processes until `wakeup`, which takes effect between two records; then releases the unprocessed records
   /// and commits. It blocks, so a coroutine or a simulation uses `poll` and `process` instead. Failed acknowledgements

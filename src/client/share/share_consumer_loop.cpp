@@ -12,12 +12,18 @@ namespace {
 /// A fetch that takes this much longer than its wait no longer keeps a `record_limit` consumer from other brokers.
 constexpr std::int64_t share_fetch_grace_ms = 1'000;
 
+/// Closing an idle connection would release the records that the application is working on.
+client_options without_default_idle_limit(client_options options) {
+  if (options.connections_idle_max_ms == client_options().connections_idle_max_ms) options.connections_idle_max_ms = -1;
+  return options;
+}
+
 }  // namespace
 
 share_consumer::impl::impl(share_consumer_options options)
     : options_(std::move(options)),
       runtime_(options_.client),
-      cluster_(std::make_shared<cluster>(runtime_.world(), options_.client)),
+      cluster_(std::make_shared<cluster>(runtime_.world(), without_default_idle_limit(options_.client))),
       membership_(cluster_, options_, [this] { wake(); }),
       decoder_(options_.check_crcs) {}
 

@@ -13,6 +13,11 @@ namespace {
 /// Gathers acknowledgements into one request, yet sends them long before their locks expire.
 constexpr std::int64_t acknowledgement_linger_ms = 100;
 
+/// Locks are renewed early, so that each record's handler has nearly the whole duration.
+rt::duration renewal_interval(const share_acquisition& of) {
+  return std::min<rt::duration>(of.lock_duration / 3, std::chrono::seconds(10));
+}
+
 std::string describe_record(const share_acquisition& of, offset at) {
   return fmt::format("offset {} of partition {} of '{}'", at.value(), of.name->partition.value(), of.name->topic);
 }
@@ -58,7 +63,7 @@ void share_consumer::impl::finish_poll_if_due() {
     const share_acquisition& of = *record.acquisition;
     // This replaces an earlier delivery whose lock has expired.
     held_.insert_or_assign(held_.end(), {of.key, record.offset}, held_record{record.acquisition});
-    renew_at_ = std::min(renew_at_, of.locked_at + of.lock_duration / 3);
+    renew_at_ = std::min(renew_at_, of.locked_at + renewal_interval(of));
   }
   if (waiting_commits_ == 0) {
     for (auto& [partition, outcome] : std::exchange(results_, {})) {
@@ -182,7 +187,7 @@ void share_consumer::impl::renew_unpolled() {
 void share_consumer::impl::enqueue_renewal(const share_acquisition& of, offset at) {
   if (sessions_.at(of.broker).number != of.session) return;
   enqueue(of, {at, at, acknowledgement::renew}, acknowledgement_lane::renewals);
-  renew_at_ = std::min(renew_at_, now() + of.lock_duration / 3);
+  renew_at_ = std::min(renew_at_, now() + renewal_interval(of));
 }
 
 void share_consumer::impl::give_back(const share_record& record) {

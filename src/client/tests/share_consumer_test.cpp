@@ -132,7 +132,7 @@ TEST_F(ShareConsumer, ReturnsTheRecordsOfAnUntakenPollAgainInsteadOfAcceptingThe
 TEST_F(ShareConsumer, AcquiresNothingBetweenPollsAndNoMoreThanTheRecordLimit) {
   append("abc");
   append("xyz", other_jobs);
-  auto c = join({.record_limit = true, .poll_records_max = 2});
+  auto c = join({.poll_records_max = 2});
   EXPECT_THAT(deliveries(poll(c)), ElementsAre("a/1", "b/1"));
   sleep(5s);
   EXPECT_EQ(cluster.count(api::share_fetch), 1U);
@@ -167,6 +167,22 @@ TEST_F(ShareConsumer, RenewalKeepsARecordAndAnExpiredLockIsReported) {
   EXPECT_EQ(commit(c), errc::none);
   c.accept(got[1]);
   EXPECT_EQ(wait(c.close()).error().code, errc::invalid_record_state);
+}
+
+TEST_F(ShareConsumer, KeepsAnIdleConnectionThroughALongJob) {
+  auto patient = fake_broker::start({.topics = {{.name = "jobs"}},
+                                     .world = moldau::world(s.add_host("patient").core()),
+                                     .host = "patient",
+                                     .share_lock_duration_ms = 630'000,
+                                     .share_from_earliest = true})
+                     .value();
+  to.bootstrap_servers = patient.bootstrap_servers();
+  for (const char* value : {"a", "b"}) ASSERT_TRUE(patient.append(jobs, {.value = value}));
+  auto c = join();
+  // The second job starts with nearly a whole lock too.
+  c.process(poll(c), [&](const share_record& job) { sleep(job.offset == offset(0) ? 1min : 10min); });
+  EXPECT_EQ(commit(c), errc::none);
+  EXPECT_THAT(*logged, ::testing::Not(HasSubstr("max.poll.interval.ms")));
 }
 
 TEST_F(ShareConsumer, AcknowledgesATransactionMarkerAsAGap) {
@@ -273,7 +289,7 @@ TEST_F(ShareConsumer, ProcessingRenewsTheLocksOfRecordsBehindSlowOnes) {
   append("abcde");
   append("x", other_jobs);
   cluster.inject({.what = fault::kind::delay, .of = api::share_fetch, .on = cluster.leader(other_jobs), .by = 1s});
-  auto c = join();
+  auto c = join({.record_limit = false});
   c.process(poll(c), [&](const share_record&) { sleep(12s); });
   EXPECT_EQ(commit(c), errc::none);
   EXPECT_EQ(progress().lag, 0);
@@ -305,9 +321,9 @@ TEST(ShareConsumerThread, RunAcknowledgesByTheHandlersOutcomeUntilAWakeup) {
 TEST(ShareConsumerOptions, TakeJavasNamesAndRefuseThoseOfConsumerGroups) {
   properties given{{"bootstrap.servers", "localhost:9092"},
                    {"share.acknowledgement.mode", "explicit"},
-                   {"share.acquire.mode", "record_limit"}};
+                   {"share.acquire.mode", "batch_optimized"}};
   const auto options = share_consumer_options::from_properties(given).value();
-  EXPECT_TRUE(options.explicit_acknowledgement && options.record_limit);
+  EXPECT_TRUE(options.explicit_acknowledgement && !options.record_limit);
   EXPECT_EQ(share_consumer::make(options).error().message, "group.id is missing");
   given["auto.offset.reset"] = "earliest";
   EXPECT_THAT(share_consumer_options::from_properties(given).error().message, HasSubstr("share.auto.offset.reset"));

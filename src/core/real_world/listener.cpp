@@ -131,7 +131,10 @@ unique_fd listen_on(const sockaddr* address, socklen_t size, const rt::socket_bu
       set_option(fd.get(), SOL_SOCKET, SO_REUSEADDR, 1) &&
       (address->sa_family != AF_INET6 || set_option(fd.get(), IPPROTO_IPV6, IPV6_V6ONLY, dual ? 0 : 1)) &&
       set_option(fd.get(), IPPROTO_TCP, TCP_NODELAY, 1) && set_option(fd.get(), SOL_SOCKET, SO_KEEPALIVE, 1) &&
-      size_buffers(fd.get(), buffers) && ::bind(fd.get(), address, size) == 0 && ::listen(fd.get(), backlog) == 0;
+      // A vanished machine's connections end after 45 s instead of hours, which releases its share group's jobs.
+      set_option(fd.get(), IPPROTO_TCP, TCP_KEEPIDLE, 20) && set_option(fd.get(), IPPROTO_TCP, TCP_KEEPINTVL, 5) &&
+      set_option(fd.get(), IPPROTO_TCP, TCP_KEEPCNT, 5) && size_buffers(fd.get(), buffers) &&
+      ::bind(fd.get(), address, size) == 0 && ::listen(fd.get(), backlog) == 0;
   if (ready) return fd;
   const int number = errno;
   fd.reset();

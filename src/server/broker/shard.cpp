@@ -314,7 +314,9 @@ rt::task<void> shard::watch_connections() {
     for_all_connections([&](connection& one) {
       // Requests that don't come to an end hold memory that others wait for: a few such clients would stop all.
       const connection::stall stalled = one.look_for_stall();
-      const bool idle = closes_idle && one.last_active() < now - milliseconds(idle_max_ms);
+      // Closing a worker's connection would release the job that it is running.
+      const bool idle = closes_idle && one.last_active() < now - milliseconds(idle_max_ms) &&
+                        !shares_->may_hold_locks(one.peer(), now - one.last_active());
       const bool blocks_requests =
           (stalled.in || (is_alert && one.is_silent_after_memory_wait())) && budget_.is_short();
       if (blocks_requests) {

@@ -103,6 +103,11 @@ class group_coordinator final : public coordinator, private state_machine {
   // Share groups. A change of offsets needs a group without members; a reset creates a missing group.
   void share_heartbeat(const wire::protocol::share_group_heartbeat_request& request, const caller& from, instant now,
                        reply<share_heartbeat_result> done);
+  /// The connection that carried the member's heartbeats has closed. The member is removed unless it sends the next
+  /// one.
+  void note_share_disconnect(std::string_view id, const std::string& member, instant now);
+  /// Of any type.
+  [[nodiscard]] bool has_group(std::string_view id) const { return groups_.contains(id); }
   void reset_share_offsets(std::string_view id, const std::map<topic_id_partition, offset>& starts, instant now,
                            reply<result<share_work>> done);
   /// Without `topics`: of all.

@@ -282,9 +282,14 @@ outcome<wire::protocol::incremental_alter_configs_response> controller::incremen
     }
     config_change change{.name = std::string(c.name)};
     switch (op) {
-      case operation::set:
-        change.value = std::string(*c.value);
+      case operation::set: {
+        const config_map& present = latest_.config_of(resource.type, resource.name);
+        const auto it = present.find(c.name);
+        const bool keeps =
+            it != present.end() && std::ranges::contains(c.unknown_tags, set_if_absent_tag, &wire::unknown_tag::tag);
+        change.value = keeps ? it->second : std::string(*c.value);
         break;
+      }
       case operation::remove:
         break;
       case operation::append:

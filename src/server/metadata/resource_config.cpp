@@ -9,6 +9,7 @@
 #include <span>
 
 #include "core/base/topic_name.hpp"
+#include "core/bytes/crc32c.hpp"
 #include "core/config/tables/tables.hpp"
 #include "core/config/text.hpp"
 
@@ -82,11 +83,15 @@ bool is_client_match(std::string_view text) {
 }
 
 std::vector<config::described_config> describe(std::span<const definition> rows, const config_map& overrides,
-                                               config_source own, const config::broker_config* broker) {
+                                               config_source own, const config::broker_config* broker,
+                                               const config_map& defaults = {}) {
   std::vector<config::described_config> out;
   for (const definition& def : rows) {
     const definition* inherited = broker != nullptr ? broker_default(def.name) : nullptr;
     config::value value = inherited != nullptr ? broker->effective(inherited->name) : config::default_of(def);
+    if (const auto given = defaults.find(def.name); given != defaults.end())
+      value = config::parse_value(def, given->second).value();
+    const std::optional<std::string> default_text = config::to_text(value);
     const auto set = overrides.find(def.name);
     if (set != overrides.end()) {
       if (auto parsed = config::parse_value(def, set->second)) value = *std::move(parsed);
@@ -100,7 +105,7 @@ std::vector<config::described_config> describe(std::span<const definition> rows,
     if (inherited != nullptr) {
       for (config::synonym& s : broker->synonyms_of(inherited->name)) entry.synonyms.push_back(std::move(s));
     } else if (broker != nullptr) {
-      entry.synonyms.push_back({entry.name, config::to_text(config::default_of(def)), config_source::default_value});
+      entry.synonyms.push_back({entry.name, default_text, config_source::default_value});
     }
     if (!entry.synonyms.empty()) entry.source = entry.synonyms.front().source;
     out.push_back(std::move(entry));
@@ -113,6 +118,19 @@ std::vector<config::described_config> describe(std::span<const definition> rows,
     out.push_back(std::move(entry));
   }
   return out;
+}
+
+/// The prefix and the group's name. A name that a topic can't have is adapted, and a checksum keeps it apart from
+/// others.
+std::string default_dead_letter_topic(const config::broker_config& broker, std::string_view group) {
+  constexpr std::size_t adapted_length_max = 200;
+  const std::string& prefix = broker.string("errors.deadletterqueue.topic.name.prefix");
+  // Without a prefix, a group that is named after its queue would get that topic.
+  std::string name = fmt::format("{}{}", prefix.empty() ? "dlq." : prefix, group);
+  if (!base::topic_name_mistake(name)) return name;
+  name.resize(std::min(name.size(), adapted_length_max));
+  std::ranges::replace_if(name, [](char c) { return base::topic_name_mistake(std::string{'a', c}).has_value(); }, '-');
+  return fmt::format("{}-{:08x}", name, bytes::crc32c(as_bytes(group)));
 }
 
 }  // namespace
@@ -203,8 +221,23 @@ result<void> validate_client_metrics_config(const config_map& all) {
   return {};
 }
 
-std::vector<config::described_config> describe_group(const config::broker_config& broker, const config_map& overrides) {
-  return describe(config::group_property_rows(), overrides, config_source::dynamic_group, &broker);
+config_map share_group_defaults(const config::broker_config& broker, std::string_view group,
+                                const config_map& overrides) {
+  config_map out{{"share.redelivery.backoff.ms", std::to_string(broker.int32("moldau.share.redelivery.backoff.ms"))}};
+  if (!broker.boolean("moldau.share.dead.letters.enable") || overrides.contains("errors.deadletterqueue.topic.name"))
+    return out;
+  out.emplace("errors.deadletterqueue.topic.name", default_dead_letter_topic(broker, group));
+  // The new topic has no ACL. If that lets everyone read it, a copy would bypass the queue's ACLs.
+  const bool bypasses_acls = !broker.string("authorizer.class.name").empty() &&
+                             config::equal_ignoring_case(broker.string("allow.everyone.if.no.acl.found"), "true");
+  if (!bypasses_acls) out.emplace("errors.deadletterqueue.copy.record.enable", "true");
+  return out;
+}
+
+std::vector<config::described_config> describe_group(const config::broker_config& broker, std::string_view group,
+                                                     const config_map& overrides) {
+  return describe(config::group_property_rows(), overrides, config_source::dynamic_group, &broker,
+                  share_group_defaults(broker, group, overrides));
 }
 
 std::vector<config::described_config> describe_client_metrics(const config_map& overrides) {

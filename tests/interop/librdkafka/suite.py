@@ -51,7 +51,17 @@ JOINED = {"0089", "0102", "0113", "0118"}
 BOTH_SCENARIOS = {"0045"}
 # These create topics with three replicas, or expect different leaders.
 THREE_NODES = {"0098", "0103", "0179"}
-SHORT_LOCKS = {"group.share.min.record.lock.duration.ms": "1000"}
+# The tests of share groups set short locks, and otherwise rely on Kafka's defaults.
+SHORT_LOCKS = {
+    "group.share.min.record.lock.duration.ms": "1000",
+    "group.share.max.record.lock.duration.ms": "60000",
+    "group.share.record.lock.duration.ms": "30000",
+    "moldau.share.dead.letters.enable": "false",
+    "moldau.share.exact.max.records": "false",
+    "moldau.share.initial.auto.offset.reset": "latest",
+    "moldau.share.initial.isolation.level": "read_uncommitted",
+    "moldau.share.redelivery.backoff.ms": "0",
+}
 # These end at their first failure, and some of their parts need an authorizer: each of the others runs alone.
 # A part is a function of the test, or words of its title.
 PARTS = {"0081": [

@@ -79,7 +79,6 @@ int consume_shared(const context& in, const consume_arguments& told, record_text
   properties->try_emplace("fetch.max.bytes", bytes_within(in.timeout_ms));
   if (told.count) {
     // A record that is acquired and not printed loses one of its deliveries.
-    properties->try_emplace("share.acquire.mode", "record_limit");
     properties->try_emplace("max.poll.records", std::to_string(std::min<std::uint64_t>(*told.count, 500)));
   }
   auto options = client::share_consumer_options::from_properties(*properties);

@@ -15,7 +15,7 @@ share_skip_watch::share_skip_watch(client::admin& admin, std::string group, std:
     : admin_(admin), group_(std::move(group)), topics_(std::move(topics)) {}
 
 void share_skip_watch::check_new_partitions() {
-  static_cast<void>(note_skipped_backlog());
+  static_cast<void>(find_backlogs());
 }
 
 result<std::vector<topic_partition>> share_skip_watch::list_new_partitions() {
@@ -33,15 +33,10 @@ result<std::vector<topic_partition>> share_skip_watch::list_new_partitions() {
   return out;
 }
 
-result<void> share_skip_watch::note_skipped_backlog() {
+result<void> share_skip_watch::find_backlogs() {
   constexpr std::chrono::seconds leader_timeout(10);
   MOLDAU_TRY_ASSIGN(const auto partitions, list_new_partitions());
   if (partitions.empty()) return {};
-  const client::config_resource group{.type = client::resource_type::group, .name = group_};
-  MOLDAU_TRY_ASSIGN(const auto described, admin_.describe_configs({group}).get());
-  MOLDAU_TRY_ASSIGN(const auto settings, described.at(group));
-  const auto reset = std::ranges::find(settings, "share.auto.offset.reset", &client::config_entry::name);
-  if (reset == settings.end() || reset->value != "latest") return {};
   const auto list = [&](client::offset_spec which) {
     std::map<topic_partition, client::offset_spec> wanted;
     for (const topic_partition& one : partitions) wanted.emplace(one, which);
@@ -51,17 +46,34 @@ result<void> share_skip_watch::note_skipped_backlog() {
   MOLDAU_TRY_ASSIGN(const auto ends, list(client::offset_spec::latest()));
   for (const auto& [partition, end] : ends) {
     const auto& start = starts.at(partition);
-    if (!start || !end || start->offset >= end->offset) continue;
+    if (start && end && start->offset < end->offset) backlog_ends_.emplace(partition, end->offset);
+  }
+  return {};
+}
+
+result<void> share_skip_watch::note_skipped_backlogs() {
+  constexpr std::chrono::seconds timeout(1);
+  // The broker stores a new group's setting when it creates the group.
+  MOLDAU_TRY_ASSIGN(const auto known, admin_.share_group_offsets(group_).get_for(timeout));
+  if (known.empty()) return {};
+  const auto ends = std::exchange(backlog_ends_, {});
+  const client::config_resource group{.type = client::resource_type::group, .name = group_};
+  MOLDAU_TRY_ASSIGN(const auto described, admin_.describe_configs({group}).get_for(timeout));
+  MOLDAU_TRY_ASSIGN(const auto settings, described.at(group));
+  const auto reset = std::ranges::find(settings, "share.auto.offset.reset", &client::config_entry::name);
+  if (reset == settings.end() || reset->value != "latest") return {};
+  for (const auto& [partition, end] : ends) {
     io::note(
         fmt::format("partition {} of '{}' is new to the group, which skips the jobs before offset {} because of "
                     "its share.auto.offset.reset=latest",
-                    partition.partition.value(), partition.topic, end->offset.value()));
+                    partition.partition.value(), partition.topic, end.value()));
   }
   return {};
 }
 
 void share_skip_watch::check() {
   constexpr std::int64_t interval_ns = 5'000'000'000;
+  if (!backlog_ends_.empty()) static_cast<void>(note_skipped_backlogs());
   if (io::steady_ns() < due_ns_) return;
   static_cast<void>(compare_starts());
   due_ns_ = io::steady_ns() + interval_ns;

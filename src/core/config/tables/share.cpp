@@ -7,7 +7,7 @@ using namespace table;
 
 // Share groups, streams groups and the share coordinator.
 constexpr definition share_table[] = {
-    {"errors.deadletterqueue.auto.create.topics.enable", boolean, "false", any, medium, read_only, built,
+    {"errors.deadletterqueue.auto.create.topics.enable", boolean, "true", any, medium, read_only, built,
      "Whether the broker creates a share group's missing dead-letter topic."},
     {"errors.deadletterqueue.topic.name.prefix", string, "dlq.", any, medium, read_only, built,
      "The prefix that the name of a share group's dead-letter topic must have."},
@@ -27,7 +27,7 @@ constexpr definition share_table[] = {
      "The largest heartbeat interval that a share group may set, in milliseconds."},
     {"group.share.max.partition.max.record.locks", int32, "4000", between(2000, 10000), medium, read_only, built,
      "The largest number of record locks that a share group may set."},
-    {"group.share.max.record.lock.duration.ms", int32, "60000", between(30000, 3600000), medium, read_only, built,
+    {"group.share.max.record.lock.duration.ms", int32, "3600000", between(30000, 3600000), medium, read_only, built,
      "The longest record lock that a share group may set, in milliseconds."},
     {"group.share.max.session.timeout.ms", int32, "60000", at_least(1), medium, read_only, built,
      "The largest session timeout that a share group may set, in milliseconds."},
@@ -49,7 +49,8 @@ constexpr definition share_table[] = {
      "The smallest session timeout that a share group may set, in milliseconds."},
     {"group.share.partition.max.record.locks", int32, "2000", between(100, 10000), medium, read_only, built,
      "Records of a partition that a share group may have locked at once."},
-    {"group.share.record.lock.duration.ms", int32, "30000", between(1000, 3600000), medium, read_only, built,
+    // Ten minutes for a job, and time to deliver and to acknowledge it. Some clients can't renew a lock.
+    {"group.share.record.lock.duration.ms", int32, "630000", between(1000, 3600000), medium, read_only, built,
      "Milliseconds for which a share group's member holds a record."},
     {"group.share.session.timeout.ms", int32, "45000", at_least(1), medium, read_only, built,
      "Milliseconds without heartbeat after which a share group's member is dropped."},
@@ -79,6 +80,17 @@ constexpr definition share_table[] = {
      "Standby replicas of each stateful task of a streams group."},
     {"group.streams.session.timeout.ms", int32, "45000", at_least(1), medium, read_only, built,
      "Milliseconds without heartbeat after which a streams group's member is dropped."},
+    {"moldau.share.dead.letters.enable", boolean, "true", any, medium, read_only, built,
+     "Whether a share group without errors.deadletterqueue.topic.name keeps the records that it gives up in "
+     "dlq.GROUP."},
+    {"moldau.share.exact.max.records", boolean, "true", any, medium, read_only, built,
+     "Whether a share fetch ends at its number of records in every acquire mode, instead of at the end of a batch."},
+    {"moldau.share.initial.auto.offset.reset", string, "earliest", one_of("earliest,latest"), medium, read_only, built,
+     "The share.auto.offset.reset that a new share group gets, unless it has one."},
+    {"moldau.share.initial.isolation.level", string, "read_committed", one_of("read_committed,read_uncommitted"),
+     medium, read_only, built, "The share.isolation.level that a new share group gets, unless it has one."},
+    {"moldau.share.redelivery.backoff.ms", int32, "1000", between(0, 86400000), medium, read_only, built,
+     "Milliseconds before a released record's second delivery, in a share group without share.redelivery.backoff.ms."},
     {"share.coordinator.append.linger.ms", int32, "-1", at_least(-1), medium, read_only, unneeded,
      "Milliseconds for which Kafka's share coordinator gathers writes; moldau batches by load."},
     {"share.coordinator.cached.buffer.max.bytes", int32, "1048588", at_least(524288), medium, cluster_wide, unneeded,

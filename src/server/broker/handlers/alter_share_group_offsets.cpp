@@ -5,6 +5,7 @@
 #include "server/broker/access/authorize.hpp"
 #include "server/broker/group_call.hpp"
 #include "server/broker/handlers.hpp"
+#include "server/broker/share/new_group.hpp"
 #include "server/broker/share/share_service.hpp"
 #include "server/broker/share/state_calls.hpp"
 
@@ -18,6 +19,7 @@ rt::task<result<alter_share_group_offsets_response>> reset_share_group(
     shard& at, request& what, const alter_share_group_offsets_request& message) {
   MOLDAU_CO_TRY(check_share_group(at, what, privileges::read_group, message.group_id));
   MOLDAU_CO_TRY(co_await at.shares().check_brokers());
+  MOLDAU_CO_TRY(co_await store_new_group_settings(at, message.group_id));
   alter_share_group_offsets_response out;
   std::map<topic_id_partition, offset> starts;
   for (const auto& topic : message.topics) {

@@ -102,9 +102,10 @@ class describe_call {
         if (resource.resource_name.empty()) {
           return refuse(to, errc::invalid_request, "Group name must not be empty");
         }
-        return fill(to, resource,
-                    metadata::describe_group(
-                        at_.config(), at_.image().config_of(config_resource_type::group, resource.resource_name)));
+        return fill(
+            to, resource,
+            metadata::describe_group(at_.config(), resource.resource_name,
+                                     at_.image().config_of(config_resource_type::group, resource.resource_name)));
       default:
         return refuse(to, errc::invalid_request, fmt::format("Unsupported resource type: {}", resource.resource_type));
     }

@@ -47,6 +47,8 @@ class share_fetch_call {
         message_(message),
         call_(at, what),
         deadline_(what.received + std::chrono::milliseconds(std::max(message.max_wait_ms, 0))),
+        is_exact_(message.share_acquire_mode == record_limit_mode ||
+                  at.config().boolean("moldau.share.exact.max.records")),
         hooks_(at.world().core_count()) {}
 
   rt::task<result<response>> run() {
@@ -249,7 +251,7 @@ class share_fetch_call {
   rt::task<void> acquire(share_service& service, share_partition& partition, share_fetched_partition& one) {
     one.claim = {.holder = call_.session().holder,
                  .records_left = records_left_,
-                 .is_exact = message_.share_acquire_mode == record_limit_mode,
+                 .is_exact = is_exact_,
                  .follows_others = size_bytes_ > 0,
                  .range_size = message_.batch_size > 0 ? message_.batch_size : INT32_MAX};
     one.delivery = {.max_bytes = max_bytes_ - std::min(max_bytes_, size_bytes_),
@@ -321,6 +323,8 @@ class share_fetch_call {
   share_fetch_request& message_;
   share_call call_;
   rt::time_point deadline_;
+  /// The rest of a large batch would wait behind one worker's jobs, while other workers idle and its locks run out.
+  bool is_exact_;
   /// Ends the waits for partitions' state, once the response has records.
   rt::time_point load_deadline_ = rt::time_point::max();
   std::vector<share_fetched_partition> items_;

@@ -5,6 +5,7 @@
 #include "server/broker/access/authorize.hpp"
 #include "server/broker/group_call.hpp"
 #include "server/broker/handlers.hpp"
+#include "server/broker/share/new_group.hpp"
 #include "server/broker/share/share_service.hpp"
 #include "server/broker/share/state_calls.hpp"
 
@@ -33,12 +34,19 @@ rt::task<result<coord::consumer_heartbeat_result>> send_share_heartbeat(shard& a
   if (message.subscribed_topic_names && !std::ranges::all_of(*message.subscribed_topic_names, may_describe)) {
     co_return std::unexpected(authorization_error(what, privileges::describe_topic));
   }
-  if (message.member_epoch == 0) MOLDAU_CO_TRY(co_await at.shares().check_brokers());
+  if (message.member_epoch == 0) {
+    MOLDAU_CO_TRY(co_await at.shares().check_brokers());
+    MOLDAU_CO_TRY(co_await store_new_group_settings(at, message.group_id));
+  }
   const coord::caller from{what.api_version, what.client_id, what.peer->host};
   MOLDAU_CO_TRY_ASSIGN(auto done, co_await ask_group<coord::share_heartbeat_result>(
                                       at, message.group_id, [&](auto& coordinator, coord::instant now, auto reply) {
                                         coordinator.share_heartbeat(message, from, now, std::move(reply));
                                       }));
+  if (done.response.error == errc::none) {
+    at.shares().note_heartbeat(*what.peer, {std::string(message.group_id), std::string(message.member_id)},
+                               message.member_epoch >= 0);
+  }
   if (done.work) at.shares().spawn(run_share_work_in_background(at, *std::move(done.work)));
   co_return std::move(done.response);
 }

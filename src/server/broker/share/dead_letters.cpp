@@ -140,7 +140,9 @@ class letter_batch {
   std::optional<shared_bytes> large_letter_;
 };
 
-rt::task<result<topic_view>> find_dead_letter_topic(shard& at, const std::string& name, const topic_id& source) {
+rt::task<result<topic_view>> find_dead_letter_topic(shard& at, const coord::delivery_settings& settings,
+                                                    const topic_id& source) {
+  const std::string& name = settings.dead_letter_topic;
   MOLDAU_CO_TRY(metadata::check_dead_letter_topic(at.config(), name));
   if (at.find_topic(name) == nullptr && at.config().boolean("errors.deadletterqueue.auto.create.topics.enable")) {
     co_await auto_create_dead_letter_topic(at, name);
@@ -151,12 +153,14 @@ rt::task<result<topic_view>> find_dead_letter_topic(shard& at, const std::string
   };
   if (topic == nullptr) co_return refuse("doesn't exist");
   if (topic->validation.is_on()) co_return refuse("has schema validation, which dead letters needn't pass");
-  // The broker writes without any client's rights, so the topic's owner has to agree.
+  // The broker writes without any client's rights, so the topic's owner has to agree. Without ACLs, the group's default
+  // topic needs no consent: a client may have created it by subscribing before the first letter.
   const metadata::config_map& set = at.image().config_of(metadata::config_resource_type::topic, name);
   const auto enabled = set.find("errors.deadletterqueue.group.enable");
-  if (enabled == set.end() || !config::equal_ignoring_case(config::trimmed(enabled->second), "true")) {
-    co_return refuse("needs errors.deadletterqueue.group.enable=true");
-  }
+  const bool has_consent = enabled == set.end() ? settings.is_default_dead_letter_topic &&
+                                                      at.config().string("authorizer.class.name").empty()
+                                                : config::equal_ignoring_case(config::trimmed(enabled->second), "true");
+  if (!has_consent) co_return refuse("needs errors.deadletterqueue.group.enable=true");
   if (topic->mirror) co_return refuse("is a read-only mirror");
   if (topic->id == source) co_return refuse("is the topic that the records come from");
   if (topic->config.cleanup_compact) co_return refuse("is compacted, so it would drop dead letters");
@@ -208,8 +212,11 @@ rt::task<result<void>> produce_dead_letters(shard& at, const topic_view& topic, 
 rt::task<result<written_dead_letters>> write_dead_letters(shard& at, const coord::share_key& key,
                                                           coord::delivery_settings settings,
                                                           record_window::dead_range range) {
-  MOLDAU_CO_TRY_ASSIGN(const topic_view target,
-                       co_await find_dead_letter_topic(at, settings.dead_letter_topic, key.id.topic));
+  // A group that reads its own dead letters has them in that topic already.
+  const topic_view* known = at.find_topic(settings.dead_letter_topic);
+  if (settings.is_default_dead_letter_topic && known != nullptr && known->id == key.id.topic)
+    co_return written_dead_letters{range.last};
+  MOLDAU_CO_TRY_ASSIGN(const topic_view target, co_await find_dead_letter_topic(at, settings, key.id.topic));
   replica::partition* found = at.find_partition(key.id);
   if (found == nullptr) co_return fail(errc::not_leader_or_follower, "this broker doesn't lead the partition");
   letter_batch letters(key, found->topic(), range, target, at.codecs(), at.world().wall_ms());

@@ -204,7 +204,7 @@ result<void> record_window::acknowledge(lock_holder holder, std::span<const ackn
           finish_run(it->second, record_state::acknowledged);
           break;
         case acknowledgement_type::release:
-          release(*it, now_ms);
+          release(*it, true, now_ms);
           break;
         case acknowledgement_type::reject:
           give_up(it->second, true);
@@ -219,7 +219,7 @@ result<void> record_window::acknowledge(lock_holder holder, std::span<const ackn
   return {};
 }
 
-void record_window::release(runs::value_type& entry, std::int64_t now_ms) {
+void record_window::release(runs::value_type& entry, bool backs_off, std::int64_t now_ms) {
   run& one = entry.second;
   if (one.delivery_count >= settings_.delivery_limit) {
     events_.exhausted += one.last - entry.first + 1;
@@ -227,14 +227,14 @@ void record_window::release(runs::value_type& entry, std::int64_t now_ms) {
   }
   one.state = record_state::available;
   one.holder = 0;
-  one.deadline_ms = backoff_deadline_ms(one.delivery_count, now_ms);
+  one.deadline_ms = backs_off ? backoff_deadline_ms(one.delivery_count, now_ms) : 0;
   one.changed_in = ++version_;
   if (one.deadline_ms == 0) events_.has_new_deliverable = true;
 }
 
 void record_window::release_all(lock_holder holder, std::int64_t now_ms) {
   for (auto& one : runs_) {
-    if (one.second.holder == holder) release(one, now_ms);
+    if (one.second.holder == holder) release(one, settings_.backs_off_after_lost_lock, now_ms);
   }
   tidy();
 }
@@ -245,7 +245,7 @@ void record_window::expire(std::int64_t now_ms) {
     if (one.deadline_ms == 0 || one.deadline_ms > now_ms) continue;
     if (one.state == record_state::acquired) {
       events_.expired_locks += one.last - entry.first + 1;
-      release(entry, now_ms);
+      release(entry, settings_.backs_off_after_lost_lock, now_ms);
     } else {
       one.deadline_ms = 0;
       events_.has_new_deliverable = true;

@@ -38,7 +38,7 @@ struct record_claim {
   lock_holder holder = 0;
   /// Falls as records are acquired, and when a redelivery must be small.
   std::int64_t records_left = 0;
-  /// `record_limit`: the limit isn't rounded up to the end of a batch.
+  /// The limit isn't rounded up to the end of a batch.
   bool is_exact = false;
   /// The response already has records of another partition.
   bool follows_others = false;
@@ -149,7 +149,7 @@ class record_window {
   void extend_to(offset last);
   void finish_run(run& one, coord::record_state state);
   void give_up(run& one, bool was_rejected);
-  void release(runs::value_type& one, std::int64_t now_ms);
+  void release(runs::value_type& one, bool backs_off, std::int64_t now_ms);
   [[nodiscard]] result<void> check_held(lock_holder holder, const acknowledgement& range) const;
   /// Moves the start past finished records, and joins equal neighbours.
   void tidy();

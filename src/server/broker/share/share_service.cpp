@@ -3,9 +3,11 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <chrono>
 
 #include "core/wire/protocol/read_share_group_state_summary_request.hpp"
 #include "core/wire/protocol/read_share_group_state_summary_response.hpp"
+#include "server/broker/group_call.hpp"
 #include "server/broker/node_services.hpp"
 #include "server/broker/shard.hpp"
 #include "server/broker/share/share_partition.hpp"
@@ -162,7 +164,34 @@ rt::task<void> share_service::close_session(share_session_key key, std::uint64_t
   }
 }
 
+void share_service::note_heartbeat(const peer_info& peer, share_session_key key, bool is_member) {
+  if (is_member) {
+    members_[&peer].insert(std::move(key));
+  } else {
+    members_[&peer].erase(key);
+  }
+}
+
+rt::task<void> share_service::report_disconnect(share_session_key key) {
+  // If the coordinator has moved, the member's session timeout applies.
+  static_cast<void>(co_await ask_group<bool>(shard_, key.group, [&](auto& coordinator, coord::instant now, auto reply) {
+    coordinator.note_share_disconnect(key.group, key.member, now);
+    reply(true);
+  }));
+}
+
+bool share_service::may_hold_locks(const peer_info& peer, rt::duration idle_time) const {
+  const auto own = opened_.find(&peer);
+  return own != opened_.end() && std::ranges::any_of(own->second, [&](const auto& session) {
+           return idle_time < std::chrono::milliseconds(coord::delivery_settings::lock_duration_of(
+                                  shard_.image(), shard_.config(), session.first.group));
+         });
+}
+
 void share_service::connection_closed(const peer_info& peer) {
+  if (const auto members = members_.extract(&peer); !members.empty() && !shard_.stopping()) {
+    for (const share_session_key& key : members.mapped()) spawn(report_disconnect(key));
+  }
   const auto gone = opened_.extract(&peer);
   if (gone.empty()) return;
   for (const auto& [key, id] : gone.mapped()) spawn(close_session(key, id));

@@ -60,7 +60,11 @@ class share_service final : public host_of<coord::share_state_coordinator> {
                                                                        const peer_info& peer);
   /// Releases the member's records.
   [[nodiscard]] rt::task<void> close_session(share_session_key key, std::uint64_t id);
+  /// Remembers the connection of a member's heartbeats, so that its coordinator learns when that closes.
+  void note_heartbeat(const peer_info& peer, share_session_key key, bool is_member);
   void connection_closed(const peer_info& peer);
+  /// Whether a session of this connection may still hold locks after that long without a request.
+  [[nodiscard]] bool may_hold_locks(const peer_info& peer, rt::duration idle_time) const;
 
   /// Errors: `unsupported_version` while a running broker's release has no share groups.
   [[nodiscard]] rt::task<result<void>> check_brokers();
@@ -75,6 +79,7 @@ class share_service final : public host_of<coord::share_state_coordinator> {
                                                        coord::runtime::appender appender) override;
   [[nodiscard]] wire::codec codec() const override;
   void close_partitions(const topic_id_partition& id);
+  rt::task<void> report_disconnect(share_session_key key);
   rt::task<void> prune(std::weak_ptr<slot> of, offset start);
 
   share_metrics metrics_;
@@ -83,6 +88,8 @@ class share_service final : public host_of<coord::share_state_coordinator> {
   share_sessions sessions_;
   /// The sessions that each of this core's connections has opened, with their ids. It is only ever searched.
   std::map<const peer_info*, std::map<share_session_key, std::uint64_t>> opened_;
+  /// The members whose heartbeats each of this core's connections carries. It is only ever searched.
+  std::map<const peer_info*, std::set<share_session_key>> members_;
   /// The registrations of the brokers that are known to have share groups.
   std::map<broker_id, std::int64_t> capable_brokers_;
   std::unique_ptr<broker_link> link_;

@@ -25,6 +25,8 @@
 #include "core/wire/protocol/fetch_response.hpp"
 #include "core/wire/protocol/find_coordinator_request.hpp"
 #include "core/wire/protocol/find_coordinator_response.hpp"
+#include "core/wire/protocol/incremental_alter_configs_request.hpp"
+#include "core/wire/protocol/incremental_alter_configs_response.hpp"
 #include "core/wire/protocol/init_producer_id_request.hpp"
 #include "core/wire/protocol/init_producer_id_response.hpp"
 #include "core/wire/protocol/list_offsets_request.hpp"
@@ -38,6 +40,7 @@
 #include "core/wire/record_reader.hpp"
 #include "server/broker/tests/broker_fixture.hpp"
 #include "server/metadata/image.hpp"
+#include "server/metadata/resource_config.hpp"
 
 namespace moldau::broker {
 namespace {
@@ -62,6 +65,7 @@ class ShareGroupsTest : public testing::broker_fixture {
     testing::test_client connection;
     std::int32_t epoch = 0;
     partition_id partition{0};
+    std::int32_t max_records = 100;
   };
 
   ShareGroupsTest() {
@@ -71,13 +75,15 @@ class ShareGroupsTest : public testing::broker_fixture {
     topic_ = node_->shard_of(0).image().find_topic("t")->id;
     ask<protocol::find_coordinator_response>(protocol::find_coordinator_request{.key = "g"}, 3);
     configure("share.auto.offset.reset", "earliest");
+    configure("share.record.lock.duration.ms", "30000");
+    configure("share.redelivery.backoff.ms", "0");
   }
 
   void configure(std::string_view name, std::string_view value) {
-    EXPECT_EQ(set_config(32, "g", name, value), errc::none);
+    EXPECT_EQ(set_config(32, group_, name, value), errc::none);
   }
   errc heartbeat(std::string_view id, std::int32_t epoch, rt::duration pause = 1s) {
-    protocol::share_group_heartbeat_request request{.group_id = "g", .member_id = id, .member_epoch = epoch};
+    protocol::share_group_heartbeat_request request{.group_id = group_, .member_id = id, .member_epoch = epoch};
     if (epoch == 0) request.subscribed_topic_names = {{subscribed_}};
     const errc out = ask<protocol::share_group_heartbeat_response>(request, 1).message.error_code;
     world_.run_for(pause);
@@ -90,13 +96,13 @@ class ShareGroupsTest : public testing::broker_fixture {
 
   /// "FIRST-LAST/COUNT " for each range, or the error's name.
   std::string fetch(member& by, std::int32_t min_bytes = 1, std::int32_t max_bytes = INT32_MAX) {
-    const protocol::share_fetch_request request{.group_id = "g",
+    const protocol::share_fetch_request request{.group_id = group_,
                                                 .member_id = by.id,
                                                 .share_session_epoch = by.epoch++,
                                                 .max_wait_ms = 500,
                                                 .min_bytes = min_bytes,
                                                 .max_bytes = max_bytes,
-                                                .max_records = 100,
+                                                .max_records = by.max_records,
                                                 .topics = {{topic_, {{by.partition}}}}};
     const auto response = on_client(by.connection.call<protocol::share_fetch_response>(request, 2)).value();
     if (response.message.error_code != errc::none) return std::string(name(response.message.error_code));
@@ -111,18 +117,19 @@ class ShareGroupsTest : public testing::broker_fixture {
     return out;
   }
   errc acknowledge(member& by, std::int64_t first, std::int64_t last, std::vector<std::int8_t> types) {
-    protocol::share_acknowledge_request request{.group_id = "g", .member_id = by.id, .share_session_epoch = by.epoch++};
+    protocol::share_acknowledge_request request{
+        .group_id = group_, .member_id = by.id, .share_session_epoch = by.epoch++};
     request.topics.push_back({topic_, {{by.partition, {{offset(first), offset(last), std::move(types)}}}}});
     const auto response = on_client(by.connection.call<protocol::share_acknowledge_response>(request, 2)).value();
     const auto& got = response.message;
     return got.error_code != errc::none ? got.error_code : got.responses.at(0).partitions.at(0).error_code;
   }
   errc reset(std::int64_t to) {
-    const protocol::alter_share_group_offsets_request request{"g", {{"t", {{partition_id(0), offset(to)}}}}};
+    const protocol::alter_share_group_offsets_request request{group_, {{"t", {{partition_id(0), offset(to)}}}}};
     return ask<protocol::alter_share_group_offsets_response>(request, 0).message.error_code;
   }
   std::int64_t lag() {
-    const protocol::describe_share_group_offsets_request request{{{"g", std::nullopt}}};
+    const protocol::describe_share_group_offsets_request request{{{group_, std::nullopt}}};
     const auto response = ask<protocol::describe_share_group_offsets_response>(request, 1);
     return response.message.groups.at(0).topics.at(0).partitions.at(0).lag;
   }
@@ -136,7 +143,7 @@ class ShareGroupsTest : public testing::broker_fixture {
   /// One job from any of the first partitions: its partition and offset.
   std::optional<std::pair<partition_id, offset>> fetch_one_of(member& by, std::int32_t partitions,
                                                               std::int32_t wait_ms) {
-    protocol::share_fetch_request request{.group_id = "g",
+    protocol::share_fetch_request request{.group_id = group_,
                                           .member_id = by.id,
                                           .share_session_epoch = by.epoch++,
                                           .max_wait_ms = wait_ms,
@@ -183,6 +190,7 @@ class ShareGroupsTest : public testing::broker_fixture {
     world_.run_for(1s);
   }
 
+  std::string_view group_ = "g";
   std::string_view subscribed_ = "t";
   topic_id topic_;
 };
@@ -345,6 +353,7 @@ TEST_F(ShareGroupsTest, LimitsAResponseToAPartOfTheMemoryForResponses) {
 }
 
 TEST_F(ShareGroupsTest, CountsNeitherMarkersNorDeletedRecordsAsLag) {
+  configure("share.isolation.level", "read_uncommitted");
   ASSERT_EQ(reset(0), errc::none);
   produce_in_transaction("d", true);
   produce_in_transaction("e", false);
@@ -520,6 +529,162 @@ TEST_F(ShareGroupsTest, HoldsARejectedRecordUntilItsDeadLetterTopicOptsIn) {
   world_.run_for(2s);
   EXPECT_EQ(lag(), 0);
   EXPECT_EQ(offset_of("dlq.t", -1), 1);
+}
+
+/// A group that nobody has configured.
+class QueueDefaultsTest : public ShareGroupsTest {
+ public:
+  QueueDefaultsTest() { group_ = "workers"; }
+
+  metadata::config_map stored_settings() {
+    return node_->shard_of(0).image().config_of(metadata::config_resource_type::group, group_);
+  }
+  std::string first_value_of(std::string_view topic) {
+    protocol::fetch_request request;
+    request.topics.push_back(
+        {.topic = topic, .partitions = {{.fetch_offset = offset(0), .partition_max_bytes = 1000}}});
+    const auto response = ask<protocol::fetch_response>(request, 10);
+    const bytes_view batch = response.message.responses.at(0).partitions.at(0).records.bytes();
+    if (batch.empty()) return "no record";
+    wire::codec_context codecs;
+    auto records = wire::record_reader::open(wire::batch_view(batch), codecs);
+    record_view record;
+    EXPECT_TRUE(records.value().next(record).value());
+    return std::string(record.value ? as_text(*record.value) : "no value");
+  }
+  void restart(std::string_view properties) {
+    stop();
+    start(fmt::format("{}{}", share_broker, properties));
+    world_.run_for(1s);
+  }
+};
+
+TEST_F(QueueDefaultsTest, StartsAtTheOldestJobAndSkipsAbortedOnes) {
+  produce_in_transaction("aborted", false);
+  produce_in_transaction("committed", true);
+  member worker = join("worker");
+  EXPECT_EQ(fetch(worker), "0-2/1 5-5/1 ");
+  EXPECT_EQ(stored_settings(), (metadata::config_map{{"share.auto.offset.reset", "earliest"},
+                                                     {"share.isolation.level", "read_committed"}}));
+}
+
+TEST_F(QueueDefaultsTest, AResetCreatesAGroupWithTheSameSettings) {
+  ASSERT_EQ(reset(1), errc::none);
+  EXPECT_EQ(stored_settings().size(), 2U);
+}
+
+TEST_F(QueueDefaultsTest, KeepsTheUsersValuesEvenIfTheBrokerHasNotSeenThem) {
+  configure("share.auto.offset.reset", "latest");
+  protocol::incremental_alter_configs_request late;
+  late.resources.push_back({.resource_type = 32, .resource_name = group_});
+  late.resources[0].configs.push_back(
+      {.name = "share.auto.offset.reset", .value = "earliest", .unknown_tags = {{.tag = metadata::set_if_absent_tag}}});
+  ASSERT_EQ(ask<protocol::incremental_alter_configs_response>(late, 1).message.responses.at(0).error_code, errc::none);
+  member worker = join("worker");
+  EXPECT_EQ(fetch(worker), "");
+}
+
+TEST_F(QueueDefaultsTest, StoresNoSettingsForAnExistingGroup) {
+  restart("moldau.share.initial.auto.offset.reset=latest\nmoldau.share.initial.isolation.level=read_uncommitted\n");
+  ASSERT_EQ(heartbeat("earlier", 0), errc::none);
+  restart("");
+  member worker = join("worker");
+  EXPECT_EQ(fetch(worker), "");
+  produce_in_transaction("aborted", false);
+  EXPECT_EQ(fetch(worker), "3-3/1 ");
+  EXPECT_TRUE(stored_settings().empty());
+}
+
+TEST_F(QueueDefaultsTest, GivesAWorkerNoMoreJobsOfABatchThanItAskedFor) {
+  member first = join("first");
+  member second = join("second");
+  first.max_records = 2;
+  EXPECT_EQ(fetch(first), "0-1/1 ");
+  EXPECT_EQ(fetch(second), "2-2/1 ");
+}
+
+TEST_F(QueueDefaultsTest, BacksOffAfterEachReleaseAndThenKeepsTheJobAsADeadLetter) {
+  member worker = join("worker");
+  EXPECT_EQ(fetch(worker), "0-2/1 ");
+  ASSERT_EQ(acknowledge(worker, 0, 2, {released, accepted, accepted}), errc::none);
+  for (int count = 2; count <= 5; ++count) {
+    // An empty fetch takes 500 ms.
+    world_.run_for(1000ms * (1 << (count - 2)) - 700ms);
+    EXPECT_EQ(fetch(worker), "");
+    EXPECT_EQ(fetch(worker), fmt::format("0-0/{} ", count));
+    ASSERT_EQ(acknowledge(worker, 0, 0, {released}), errc::none);
+  }
+  world_.run_for(1s);
+  EXPECT_EQ(lag(), 0);
+  EXPECT_EQ(first_value_of("dlq.workers"), "a");
+}
+
+TEST_F(QueueDefaultsTest, WritesDeadLettersToATopicThatAReaderHasCreated) {
+  ASSERT_EQ(create_topic("dlq.workers"), errc::none);
+  member worker = join("worker");
+  EXPECT_EQ(fetch(worker), "0-2/1 ");
+  EXPECT_EQ(acknowledge(worker, 1, 1, {rejected}), errc::none);
+  EXPECT_EQ(first_value_of("dlq.workers"), "b");
+}
+
+TEST_F(QueueDefaultsTest, KeepsDeadLettersOfAGroupWhoseNameNoTopicCanHave) {
+  group_ = "shop/mail workers";
+  member worker = join("worker");
+  EXPECT_EQ(fetch(worker), "0-2/1 ");
+  EXPECT_EQ(acknowledge(worker, 1, 1, {rejected}), errc::none);
+  const std::string topic =
+      metadata::share_group_defaults(node_->shard_of(0).config(), group_, {}).at("errors.deadletterqueue.topic.name");
+  EXPECT_TRUE(topic.starts_with("dlq.shop-mail-workers-")) << topic;
+  EXPECT_EQ(first_value_of(topic), "b");
+}
+
+TEST_F(QueueDefaultsTest, DropsRejectedJobsIfTheUserHasEmptiedTheTopicsName) {
+  configure("errors.deadletterqueue.topic.name", "");
+  member worker = join("worker");
+  EXPECT_EQ(fetch(worker), "0-2/1 ");
+  EXPECT_EQ(acknowledge(worker, 0, 2, {rejected}), errc::none);
+  EXPECT_EQ(node_->shard_of(0).image().find_topic("dlq.workers"), nullptr);
+}
+
+TEST_F(QueueDefaultsTest, LetsAJobRunForTenMinutesOnAnIdleConnection) {
+  member slow = join("slow");
+  EXPECT_EQ(fetch(slow), "0-2/1 ");
+  world_.run_for(10min + 25s);
+  EXPECT_EQ(acknowledge(slow, 0, 2, {accepted}), errc::none);
+}
+
+TEST_F(QueueDefaultsTest, TakesAHungWorkersJobsBackAfterTheLock) {
+  member hung = join("hung");
+  member other = join("other");
+  EXPECT_EQ(fetch(hung), "0-2/1 ");
+  world_.run_for(5min);
+  EXPECT_EQ(fetch(other), "");
+  world_.run_for(5min + 30s);
+  EXPECT_EQ(fetch(other), "0-2/2 ");
+}
+
+TEST_F(QueueDefaultsTest, TakesADeadWorkersJobsBackAtOnce) {
+  std::optional<member> dead = join("dead");
+  member other = join("other");
+  EXPECT_EQ(fetch(*dead), "0-2/1 ");
+  dead.reset();
+  EXPECT_EQ(fetch(other), "0-2/2 ");
+}
+
+TEST_F(QueueDefaultsTest, RemovesADisconnectedMemberUnlessItSendsItsNextHeartbeat) {
+  for (const std::string_view id : {"dead", "reconnected"}) {
+    auto connection = on_client(testing::test_client::connect(client_.core(), {"broker", 9092})).value();
+    protocol::share_group_heartbeat_request request{.group_id = group_, .member_id = id, .member_epoch = 0};
+    request.subscribed_topic_names = {{subscribed_}};
+    ASSERT_EQ(
+        on_client(connection.call<protocol::share_group_heartbeat_response>(request, 1)).value().message.error_code,
+        errc::none);
+  }
+  world_.run_for(5s);
+  EXPECT_EQ(heartbeat("reconnected", 0, 3s), errc::none);
+  EXPECT_EQ(heartbeat("dead", -1), errc::unknown_member_id);
+  world_.run_for(30s);
+  EXPECT_EQ(heartbeat("reconnected", -1), errc::none);
 }
 
 }  // namespace

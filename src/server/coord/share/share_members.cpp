@@ -19,6 +19,8 @@ using wire::protocol::share_group_heartbeat_request;
 constexpr std::size_t share_member_id_bytes_max = 36;
 /// The heartbeat interval while an assignment is on its way, and the delay before a failed removal is retried.
 constexpr std::int32_t share_pending_interval_ms = 250;
+/// The time to reconnect that a member gets beyond its heartbeat interval.
+constexpr std::int64_t share_reconnect_ms = 2000;
 
 std::string_view find_share_mistake(const share_group_heartbeat_request& request) {
   if (config::trimmed(request.member_id).empty()) return "MemberId can't be empty.";
@@ -57,6 +59,16 @@ void group_coordinator::share_heartbeat(const share_group_heartbeat_request& req
     }
     done(std::move(out));
   });
+}
+
+void group_coordinator::note_share_disconnect(std::string_view id, const std::string& member, instant now) {
+  const turn here(*this, now);
+  const auto group = require_share_group(id);
+  if (!group || !(*group)->members.contains(member)) return;
+  // No other member may have a killed worker's partitions, so their jobs would wait for the whole session timeout.
+  const std::int64_t timeout_ms = share_settings_.heartbeat_interval.of(image(), id) + share_reconnect_ms;
+  if (timeout_ms < share_settings_.session_timeout.of(image(), id))
+    start_timer(timer_kind::session, (*group)->id, member, timeout_ms);
 }
 
 result<share_group*> group_coordinator::require_share_group(std::string_view id) const {
@@ -184,8 +196,7 @@ result<void> group_coordinator::remove_share_member(const share_group& group, co
 }
 
 void group_coordinator::expire_share_member(const share_group& group, const std::string& member) {
-  if (group.members.contains(member) &&
-      !remove_share_member(group, member, "it sent no heartbeat in its session timeout")) {
+  if (group.members.contains(member) && !remove_share_member(group, member, "its heartbeats have stopped")) {
     start_timer(timer_kind::session, group.id, member, share_pending_interval_ms);
   }
 }

@@ -5,6 +5,7 @@
 #include "core/config/broker_config.hpp"
 #include "core/config/text.hpp"
 #include "server/metadata/image.hpp"
+#include "server/metadata/resource_config.hpp"
 
 namespace moldau::coord {
 namespace {
@@ -73,15 +74,23 @@ share_group_settings share_group_settings::of(const config::broker_config& broke
 
 std::int32_t delivery_settings::lock_duration_of(const metadata::image& image, const config::broker_config& broker,
                                                  std::string_view group) {
-  return bounded_share_setting(broker, share_lock_duration).of(image, group);
+  group_duration lock = bounded_share_setting(broker, share_lock_duration);
+  // A maximum that the user has set limits the default too.
+  if (broker.origin_of(share_lock_duration.fallback).source == config::config_source::default_value) {
+    lock.max_ms = broker.int32(share_lock_duration.most);
+    lock.default_ms = std::min(lock.default_ms, lock.max_ms);
+  }
+  return lock.of(image, group);
 }
 
 delivery_settings delivery_settings::of(const metadata::image& image, const config::broker_config& broker,
                                         std::string_view group) {
   const metadata::config_map& own = image.config_of(metadata::config_resource_type::group, group);
+  const metadata::config_map defaults = metadata::share_group_defaults(broker, group, own);
   const auto text = [&](std::string_view property) {
-    const auto found = own.find(property);
-    return found == own.end() ? std::string_view() : config::trimmed(found->second);
+    const metadata::config_map& source = own.contains(property) ? own : defaults;
+    const auto found = source.find(property);
+    return found == source.end() ? std::string_view() : config::trimmed(found->second);
   };
   const auto bounded = [&](const share_property& property) {
     return bounded_share_setting(broker, property).of(image, group);
@@ -98,10 +107,13 @@ delivery_settings delivery_settings::of(const metadata::image& image, const conf
   } else if (reset.starts_with(by_duration)) {
     out.start_age_ms = java_duration_ms(reset.substr(by_duration.size()));
   }
-  out.backoff_ms = group_duration{"share.redelivery.backoff.ms", 0, 0, INT32_MAX}.of(image, group);
+  const std::int32_t default_backoff_ms = broker.int32("moldau.share.redelivery.backoff.ms");
+  out.backoff_ms = group_duration{"share.redelivery.backoff.ms", default_backoff_ms, 0, INT32_MAX}.of(image, group);
+  out.backs_off_after_lost_lock = own.contains("share.redelivery.backoff.ms");
   const std::int32_t unset_max_ms = std::max(out.backoff_max_ms, out.backoff_ms);
   out.backoff_max_ms = group_duration{"share.redelivery.backoff.max.ms", unset_max_ms, 0, INT32_MAX}.of(image, group);
   out.dead_letter_topic = text("errors.deadletterqueue.topic.name");
+  out.is_default_dead_letter_topic = !own.contains("errors.deadletterqueue.topic.name");
   out.copies_dead_letters = config::equal_ignoring_case(text("errors.deadletterqueue.copy.record.enable"), "true");
   return out;
 }

@@ -31,8 +31,12 @@ struct delivery_settings {
   /// The delay before the second delivery. It doubles with each further one.
   std::int32_t backoff_ms = 0;
   std::int32_t backoff_max_ms = 60'000;
+  /// Whether the delay also follows an expired lock or a closed session, and not only a release.
+  bool backs_off_after_lost_lock = false;
   /// Empty: none.
   std::string dead_letter_topic = {};
+  /// The group hasn't named that topic itself.
+  bool is_default_dead_letter_topic = false;
   bool copies_dead_letters = false;
 
   [[nodiscard]] static delivery_settings of(const metadata::image& image, const config::broker_config& broker,

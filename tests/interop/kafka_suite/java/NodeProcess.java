@@ -83,6 +83,15 @@ public final class NodeProcess {
 
     private List<String> moldauCommand(Properties properties) throws IOException {
         properties.put("moldau.admin.port", "-1");
+        // The tests of share groups rely on Kafka's defaults.
+        properties.putIfAbsent("errors.deadletterqueue.auto.create.topics.enable", "false");
+        properties.putIfAbsent("group.share.max.record.lock.duration.ms", "60000");
+        properties.putIfAbsent("group.share.record.lock.duration.ms", "30000");
+        properties.putIfAbsent("moldau.share.dead.letters.enable", "false");
+        properties.putIfAbsent("moldau.share.exact.max.records", "false");
+        properties.putIfAbsent("moldau.share.initial.auto.offset.reset", "latest");
+        properties.putIfAbsent("moldau.share.initial.isolation.level", "read_uncommitted");
+        properties.putIfAbsent("moldau.share.redelivery.backoff.ms", "0");
         if (layout.jaasText() != null) {
             properties.put("moldau.jaas.file", writeJaasFile().toString());
         }
