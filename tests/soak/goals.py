@@ -44,6 +44,7 @@ SEEDS = {
     "shares": Goal(0.27, "src/server/coord/share src/server/broker/share src/client/share", 1000),
     "share_turns": Goal(0.15, "src/server/coord/share src/server/broker/share src/server/broker/handlers "
                               "src/client/share", 500),
+    "share_defaults": Goal(0.6, "src/server/coord/share src/server/broker/share", 300),
     "calm": Goal(0.09, "src/server/broker", 200),
     "three_calm": Goal(0.07, REPLICATION, 200),
     "network": Goal(0.4, "src/server/broker src/core/peer", 400),
