@@ -9,7 +9,7 @@
 namespace moldau::connectors {
 
 /// A sentence in a task's status that explains why no records flow, although nothing has failed. It raises no alarm.
-/// Older workers ignore it. Call it on the task's thread.
+/// Call it on the task's thread.
 class task_note : private connect::worker_context {
  public:
   explicit task_note(const connect::worker_context& context) : worker_context(context) {}

@@ -10,7 +10,7 @@
 namespace moldau::connectors {
 
 /// Asks the worker about a sink's assigned partitions, so that the sink can tell whether the offsets in its target
-/// belong to the topic that it reads. Older workers know nothing. Call it on the task's thread.
+/// belong to the topic that it reads. Call it on the task's thread.
 class topic_lookup : private connect::worker_context {
  public:
   explicit topic_lookup(const connect::sink_context& context) : worker_context(context) {}

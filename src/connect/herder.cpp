@@ -331,7 +331,6 @@ rt::task<void> herder::start_connector(connector_slot& slot, configured_connecto
   slot.wishes = std::make_shared<control>();
   constexpr auto nothing = [](void*, const abi::partition_offset*) {};
   slot.host = {
-      .size = sizeof(abi::host),
       .self = &slot,
       .log =
           [](void* self, std::int32_t how, abi::text line) {

@@ -170,8 +170,7 @@ std::function<result<bool>(const properties&)> question(decltype(abi::plugin::su
 result<sink_declaration> read_declaration(const abi::plugin& of, const properties& given) {
   const auto pairs = lend_pairs(given);
   sink_declaration out;
-  MOLDAU_TRY(detail::to_result(
-      of.declare_sink(pairs.data(), pairs.size(), reinterpret_cast<std::uint8_t*>(&out), sizeof out)));
+  MOLDAU_TRY(detail::to_result(of.declare_sink(pairs.data(), pairs.size(), reinterpret_cast<std::uint8_t*>(&out))));
   return out;
 }
 
@@ -187,11 +186,9 @@ plugin from_library(const abi::plugin& raw) {
     case abi::plugin_kind::sink:
       out.make_connector = maker<loaded_connector, loaded_connector>(raw.make_connector);
       out.make_task = maker<loaded_task, loaded_task>(raw.make_task);
-      if (raw.size > offsetof(abi::plugin, defines_transactions)) {
-        out.supports_exactly_once = question(raw.supports_exactly_once);
-        out.defines_transactions = question(raw.defines_transactions);
-      }
-      if (raw.size > offsetof(abi::plugin, declare_sink) && raw.declare_sink != nullptr) {
+      out.supports_exactly_once = question(raw.supports_exactly_once);
+      out.defines_transactions = question(raw.defines_transactions);
+      if (raw.declare_sink != nullptr) {
         out.declare_sink = [&raw](const properties& given) { return read_declaration(raw, given); };
       }
       break;
@@ -349,8 +346,10 @@ void plugins::add_library(const std::string& file) {
   }
   const abi::library& library = **opened;
   if (library.abi_version != abi::version) {
-    state_->problems.push_back(fmt::format("{} was built for version {} of the plug-in interface; this worker has {}",
-                                           file, library.abi_version, abi::version));
+    state_->problems.push_back(
+        fmt::format("{} was built for version {} of the plug-in interface; this worker has {}. Compile it again with "
+                    "the headers of this release",
+                    file, library.abi_version, abi::version));
     return;
   }
   for (std::uint32_t i = 0; i < library.plugin_count; ++i) {

@@ -24,8 +24,7 @@ constexpr std::int64_t preview_retry_ms = 200;
 /// A worker that has no offsets and takes no requests.
 abi::host preview_host(environment& env) {
   static constexpr auto of = [](void* self) -> environment& { return *static_cast<environment*>(self); };
-  return {.size = sizeof(abi::host),
-          .self = &env,
+  return {.self = &env,
           .log = [](void* self, std::int32_t how,
                     abi::text line) { of(self).say(static_cast<severity>(std::clamp(how, 0, 3)), detail::view(line)); },
           .is_stopping = [](void* self) -> std::int32_t { return of(self).wishes->is_stopping() ? 1 : 0; },

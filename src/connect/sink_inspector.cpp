@@ -9,8 +9,7 @@
 namespace moldau::connect {
 
 sink_inspector::sink_inspector(options with) : options_(std::move(with)) {
-  host_ = {.size = sizeof(abi::host),
-           .self = this,
+  host_ = {.self = this,
            .log = [](void*, std::int32_t, abi::text) {},
            .is_stopping = [](void*) { return 0; },
            .wait = [](void*, std::int64_t) { return 0; },

@@ -523,16 +523,14 @@ TEST(ExactlyOnceSettings, AreRefusedUnlessWorkerAndConnectorCanHonourThem) {
               ElementsAre(HasSubstr("transaction.boundary is ignored")));
 }
 
-TEST(ExactlyOnceSettings, APluginWithTheShorterTableOfAnEarlierReleaseLoadsAndDeclaresNothing) {
-  // The table ends where it did then, so that the sanitizer notices a read behind it.
-  constexpr std::size_t size = offsetof(abi::plugin, supports_exactly_once);
-  std::vector<std::uint64_t> table(size / sizeof(std::uint64_t));
-  std::memcpy(table.data(), script_library()->plugins[0], size);
-  table[0] = size;
-  const auto* const only = reinterpret_cast<const abi::plugin*>(table.data());
-  const abi::library earlier{.abi_version = 1, .plugin_count = 1, .plugins = &only};
-  EXPECT_EQ(exactly_once_mistakes(&earlier, "enabled", {}), "");
-  EXPECT_THAT(exactly_once_mistakes(&earlier, "enabled", {{"exactly.once.support", "required"}}),
+TEST(ExactlyOnceSettings, CannotBeRequiredOfAPluginThatDeclaresNothing) {
+  abi::plugin table = *script_library()->plugins[0];
+  table.supports_exactly_once = nullptr;
+  table.defines_transactions = nullptr;
+  const abi::plugin* const only = &table;
+  const abi::library silent{.abi_version = abi::version, .plugin_count = 1, .plugins = &only};
+  EXPECT_EQ(exactly_once_mistakes(&silent, "enabled", {}), "");
+  EXPECT_THAT(exactly_once_mistakes(&silent, "enabled", {{"exactly.once.support", "required"}}),
               HasSubstr("doesn't declare"));
 }
 

@@ -28,7 +28,7 @@ def main() -> None:
         plugin = ctypes.CDLL(str(template / "build" / "example.so"))
         plugin.moldau_connect_library.restype = ctypes.POINTER(Library)
         offered = plugin.moldau_connect_library().contents
-        assert (offered.abi_version, offered.plugin_count) == (1, 1), offered
+        assert (offered.abi_version, offered.plugin_count) == (2, 1), offered
 
 
 if __name__ == "__main__":

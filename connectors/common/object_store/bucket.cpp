@@ -91,7 +91,6 @@ class bucket final : public client {
   /// The S3 client logs, waits and learns of a stop through a Connect worker's table.
   connect::abi::host make_host() {
     connect::abi::host out{};
-    out.size = sizeof(out);
     out.self = &options_;
     out.log = [](void* self, std::int32_t, connect::abi::text line) {
       static_cast<options*>(self)->warn(std::string(line.data, line.size));

@@ -10,12 +10,11 @@
 /// Rules that hold everywhere here:
 /// - What is passed is lent for the call. Who keeps it, counts a reference (`references`) and drops it later.
 /// - What is counted is taken away by the side that made it (`destroy`); so a plug-in is never unloaded.
-/// - A table begins with its size in bytes. Later versions add at the end; a function behind the end isn't there.
 /// - No exception crosses.
 namespace moldau::connect::abi {
 
-/// Changes when what is here changes in another way than by additions at the end.
-inline constexpr std::uint32_t version = 1;
+/// A worker loads only libraries of its own version. Raise it with every change here or to `sink_declaration`.
+inline constexpr std::uint32_t version = 2;
 
 /// A borrowed string.
 struct text {
@@ -195,7 +194,6 @@ enum class transaction_mode : std::int32_t { none = 0, worker = 1, task = 2 };
 
 /// What the worker does for a connector or a task. Any thread may call, until the plug-in's object is destroyed.
 struct host {
-  std::uint64_t size;
   void* self;
   /// 0 debug, 1 info, 2 warning, 3 error.
   void (*log)(void* self, std::int32_t severity, text line);
@@ -214,7 +212,7 @@ struct host {
   void (*retry_after)(void* self, std::int64_t time_ms);
   void (*request_commit)(void* self);
   outcome (*report)(void* self, const record* which, std::int32_t code, text message);
-  /// For sources. These three may be null, and the tables of older workers end before them.
+  /// For sources. These three may be null.
   transaction_mode (*transactions)(void* self);
   /// Commits (1) or aborts (0) after the record with this index in the current poll; -1: after the whole poll.
   void (*end_transaction)(void* self, std::int32_t commit, std::int64_t record_index);
@@ -223,7 +221,6 @@ struct host {
 
 /// The functions of a connector.
 struct connector_calls {
-  std::uint64_t size;
   void (*destroy)(void* self);
   outcome (*start)(void* self, const pair* config, std::uint64_t count, const host* by);
   outcome (*task_configs)(void* self, std::int32_t most, pair_sink to);
@@ -237,7 +234,6 @@ struct connector_calls {
 
 /// The functions of a source or sink task.
 struct task_calls {
-  std::uint64_t size;
   void (*destroy)(void* self);
   outcome (*start)(void* self, const pair* config, std::uint64_t count, const host* by);
   outcome (*stop)(void* self);
@@ -254,7 +250,6 @@ struct task_calls {
 
 /// The functions of a transform.
 struct transform_calls {
-  std::uint64_t size;
   void (*destroy)(void* self);
   outcome (*configure)(void* self, const pair* config, std::uint64_t count);
   /// Gives the record to go on with, or none.
@@ -263,7 +258,6 @@ struct transform_calls {
 
 /// The functions of a predicate.
 struct predicate_calls {
-  std::uint64_t size;
   void (*destroy)(void* self);
   outcome (*configure)(void* self, const pair* config, std::uint64_t count);
   outcome (*test)(void* self, const record* in, std::int32_t* holds);
@@ -271,7 +265,6 @@ struct predicate_calls {
 
 /// The functions of a converter.
 struct converter_calls {
-  std::uint64_t size;
   void (*destroy)(void* self);
   outcome (*configure)(void* self, const pair* config, std::uint64_t count, std::int32_t is_key);
   /// A null `out` is a null message; otherwise a reference goes to the caller.
@@ -292,7 +285,6 @@ enum class plugin_kind : std::uint32_t { source = 0, sink = 1, transform = 2, pr
 
 /// One class that a library offers. Only the `make` of its kind is set.
 struct plugin {
-  std::uint64_t size;
   std::uint32_t kind;
   std::uint32_t alias_count;
   text class_name;
@@ -306,12 +298,11 @@ struct plugin {
   object<transform_calls> (*make_transform)();
   object<predicate_calls> (*make_predicate)();
   object<converter_calls> (*make_converter)();
-  /// Sources: 1 or 0 in `answer`. Null if the class doesn't say; the tables of older plug-ins end before these two.
+  /// Sources: 1 or 0 in `answer`. Null if the class doesn't say.
   outcome (*supports_exactly_once)(const pair* config, std::uint64_t count, std::int32_t* answer);
   outcome (*defines_transactions)(const pair* config, std::uint64_t count, std::int32_t* answer);
-  /// Sinks: writes up to `size` bytes of a `sink_declaration`, one for each member. Null if the class declares nothing;
-  /// the tables of older plug-ins end before it.
-  outcome (*declare_sink)(const pair* config, std::uint64_t count, std::uint8_t* answer, std::uint64_t size);
+  /// Sinks: writes the bytes of a `sink_declaration` to `answer`. Null if the class declares nothing.
+  outcome (*declare_sink)(const pair* config, std::uint64_t count, std::uint8_t* answer);
 };
 
 /// The plug-ins of one shared library.

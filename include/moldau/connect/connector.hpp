@@ -48,10 +48,7 @@ class worker_context {
   [[nodiscard]] bool wait_ms(std::int64_t time_ms) const { return host_.wait(host_.self, time_ms) != 0; }
 
   /// Whether records are only read to be shown (`moldau connect check`). Leave nothing behind in the source then.
-  [[nodiscard]] bool is_preview() const {
-    return host_.size > offsetof(abi::host, is_preview) && host_.is_preview != nullptr &&
-           host_.is_preview(host_.self) != 0;
-  }
+  [[nodiscard]] bool is_preview() const { return host_.is_preview != nullptr && host_.is_preview(host_.self) != 0; }
 
  protected:
   const abi::host& host_;
@@ -95,8 +92,7 @@ class source_context : public worker_context {
 
  private:
   [[nodiscard]] abi::transaction_mode mode() const {
-    const bool is_offered = host_.size > offsetof(abi::host, end_transaction) && host_.transactions != nullptr;
-    return is_offered ? host_.transactions(host_.self) : abi::transaction_mode::none;
+    return host_.transactions != nullptr ? host_.transactions(host_.self) : abi::transaction_mode::none;
   }
   void end_transaction(bool commit, std::int64_t index) const {
     if (controls_transactions()) host_.end_transaction(host_.self, commit ? 1 : 0, index);

@@ -128,11 +128,10 @@ struct described {
       return {};
     });
   }
-  static abi::outcome declare_sink(const abi::pair* config, std::uint64_t count, std::uint8_t* answer,
-                                   std::uint64_t size) {
+  static abi::outcome declare_sink(const abi::pair* config, std::uint64_t count, std::uint8_t* answer) {
     return guarded([&]() -> result<void> {
       const sink_declaration declared = Type::declare(settings({}, to_properties(config, count)));
-      std::memcpy(answer, &declared, std::min<std::uint64_t>(size, sizeof declared));
+      std::memcpy(answer, &declared, sizeof declared);
       return {};
     });
   }
@@ -153,7 +152,6 @@ struct connector_adapter {
   static self_type& of(void* self) { return *static_cast<self_type*>(self); }
 
   static constexpr abi::connector_calls calls{
-      .size = sizeof(abi::connector_calls),
       .destroy = [](void* self) { delete &of(self); },
       .start =
           [](void* self, const abi::pair* config, std::uint64_t count, const abi::host* by) {
@@ -310,7 +308,6 @@ struct task_adapter {
 
   static constexpr abi::task_calls make_calls() {
     abi::task_calls out{};
-    out.size = sizeof(abi::task_calls);
     out.destroy = [](void* self) { delete &of(self); };
     out.start = start;
     out.stop = stop;
@@ -357,7 +354,6 @@ abi::outcome configure_plain(void* self, const abi::pair* config, std::uint64_t 
 template <typename Type>
 struct transform_adapter {
   static constexpr abi::transform_calls calls{
-      .size = sizeof(abi::transform_calls),
       .destroy = [](void* self) { delete static_cast<Type*>(self); },
       .configure = configure_plain<Type>,
       .apply =
@@ -373,8 +369,7 @@ struct transform_adapter {
 
 template <typename Type>
 struct predicate_adapter {
-  static constexpr abi::predicate_calls calls{.size = sizeof(abi::predicate_calls),
-                                              .destroy = [](void* self) { delete static_cast<Type*>(self); },
+  static constexpr abi::predicate_calls calls{.destroy = [](void* self) { delete static_cast<Type*>(self); },
                                               .configure = configure_plain<Type>,
                                               .test =
                                                   [](void* self, const abi::record* in, std::int32_t* holds) {
@@ -391,7 +386,6 @@ struct predicate_adapter {
 template <typename Type>
 struct converter_adapter {
   static constexpr abi::converter_calls calls{
-      .size = sizeof(abi::converter_calls),
       .destroy = [](void* self) { delete static_cast<Type*>(self); },
       .configure =
           [](void* self, const abi::pair* config, std::uint64_t count, std::int32_t is_key) {
@@ -503,8 +497,7 @@ class library {
   abi::plugin& add(abi::plugin_kind kind, plugin_names names) {
     entry& one = entries_->emplace_back(entry{std::move(names), {}, {}});
     one.aliases = detail::lend_all(one.names.aliases);
-    one.raw = {.size = sizeof(abi::plugin),
-               .kind = static_cast<std::uint32_t>(kind),
+    one.raw = {.kind = static_cast<std::uint32_t>(kind),
                .alias_count = static_cast<std::uint32_t>(one.aliases.size()),
                .class_name = detail::lend(one.names.class_name),
                .version = detail::lend(one.names.version),

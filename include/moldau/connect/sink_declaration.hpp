@@ -68,9 +68,9 @@ enum class document_ids : std::uint8_t { none, from_keys, generated };
 ///     }
 ///
 /// `given` lacks the defaults of the definition, so `has` tells whether the user has made a choice. Any thread calls
-/// the function, which must not block. Workers of 0.7 and earlier ignore it.
+/// the function, which must not block.
 ///
-/// Each member is one byte with the default 0, and later versions add at the end.
+/// Each member is one byte, so that the struct has the same layout with every compiler.
 struct sink_declaration {
   row_need rows = row_need::on_request;
   value_style style = value_style::unchanged;

@@ -20,7 +20,6 @@ class test_worker {
  public:
   test_worker() {
     host_ = {
-        .size = sizeof(abi::host),
         .self = this,
         .log = [](void* self, std::int32_t, abi::text line) { of(self).lines.emplace_back(detail::view(line)); },
         .is_stopping = [](void* self) { return of(self).is_stopping ? 1 : 0; },

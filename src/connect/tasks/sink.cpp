@@ -47,8 +47,7 @@ const record_view* find_original(const std::vector<client::record_batch>& batche
 }  // namespace
 
 sink_runner::sink_runner(environment in) : env_(std::move(in)), status_(env_), errors_(env_, status_), loop_(env_.now) {
-  host_ = {.size = sizeof(abi::host),
-           .self = this,
+  host_ = {.self = this,
            .log =
                [](void* self, std::int32_t how, abi::text line) {
                  const environment& env = of(self).env_;

@@ -126,8 +126,7 @@ std::vector<sent_records::delivery> sent_records::take_delivered() {
 source_runner::source_runner(environment in, source_offsets stored)
     : env_(std::move(in)), stored_(std::move(stored)), status_(env_), errors_(env_, status_) {
   if (env_.admit) transactions_.emplace(env_, status_, stored_);
-  host_ = {.size = sizeof(abi::host),
-           .self = this,
+  host_ = {.self = this,
            .log =
                [](void* self, std::int32_t how, abi::text line) {
                  const environment& env = static_cast<source_runner*>(self)->env_;

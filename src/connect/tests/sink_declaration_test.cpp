@@ -1,6 +1,6 @@
+#include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include <cstddef>
 #include <span>
 #include <string>
 #include <vector>
@@ -23,31 +23,32 @@ class declaring_sink final : public sink_task {
   result<void> put(std::span<const record>) override { return {}; }
 };
 
-/// The declaration that a worker reads if the plug-in's table has that size.
-sink_declaration read_with_table_size(std::size_t size, const properties& given) {
+sink_declaration declaration_in_worker(const properties& given) {
   library made = library().sink<declaring_sink>({.class_name = "org.example.Declaring"});
-  abi::plugin table = *made.raw()->plugins[0];
-  table.size = size;
-  const abi::plugin* const tables[] = {&table};
-  const abi::library raw{abi::version, 1, tables};
   plugins known({.list = [](const std::string& path) { return std::vector{path}; },
-                 .open = [&](const std::string&) -> result<const abi::library*> { return &raw; }},
+                 .open = [&](const std::string&) -> result<const abi::library*> { return made.raw(); }},
                 {"folder"});
   return known.find_connector("Declaring").value()->declare_sink(given).value();
 }
 
 TEST(SinkDeclaration, ReachesTheWorkerAndDependsOnTheUsersChoices) {
-  const sink_declaration declared = read_with_table_size(sizeof(abi::plugin), {});
+  const sink_declaration declared = declaration_in_worker({});
   EXPECT_EQ(declared.style, value_style::json);
   EXPECT_EQ(declared.deletions, deletion_form::marked_row);
   EXPECT_TRUE(declared.allows_preview);
-  EXPECT_EQ(read_with_table_size(sizeof(abi::plugin), {{"tombstones", "true"}}).deletions, deletion_form::tombstone);
+  EXPECT_EQ(declaration_in_worker({{"tombstones", "true"}}).deletions, deletion_form::tombstone);
 }
 
-TEST(SinkDeclaration, APlugInOfAnEarlierReleaseLoadsAndDeclaresNothing) {
-  const sink_declaration declared = read_with_table_size(offsetof(abi::plugin, declare_sink), {});
-  EXPECT_EQ(declared.style, value_style::unchanged);
-  EXPECT_FALSE(declared.allows_preview);
+TEST(PluginLibrary, IsRefusedWithTheRemedyIfItWasBuiltForAnotherInterface) {
+  library made = library().sink<declaring_sink>({.class_name = "org.example.Declaring"});
+  abi::library other = *made.raw();
+  other.abi_version = abi::version - 1;
+  plugins known({.list = [](const std::string& path) { return std::vector{path}; },
+                 .open = [&](const std::string&) -> result<const abi::library*> { return &other; }},
+                {"folder"});
+  const auto found = known.find_connector("Declaring");
+  ASSERT_FALSE(found);
+  EXPECT_THAT(found.error().message, ::testing::HasSubstr("Compile it again"));
 }
 
 }  // namespace
