@@ -5,10 +5,9 @@
 #include <mutex>
 #include <utility>
 
+#include "moldau/client/statistics.hpp"
+
 namespace moldau::connect {
-
-using base::client_traffic;
-
 namespace {
 
 constexpr std::int64_t traffic_interval_ms = 5000;
@@ -62,16 +61,26 @@ class traffic_share {
   std::int64_t received_bytes_ = 0;
 };
 
+client_traffic sum_over_brokers(const client::statistics& counted) {
+  client_traffic out{.kind = counted.kind, .client_id = counted.client_id};
+  for (const client::broker_statistics& broker : counted.brokers) {
+    out.connections += static_cast<std::int64_t>(broker.connections);
+    out.sent_bytes += static_cast<std::int64_t>(broker.sent_bytes);
+    out.received_bytes += static_cast<std::int64_t>(broker.received_bytes);
+  }
+  return out;
+}
+
 }  // namespace
 
 void observe_traffic(client::client_options& options) {
   options.statistics_interval_ms = traffic_interval_ms;
   // Each client has its own copy of this function, so the share that its first call makes lives as long as the client.
-  options.on_statistics =
-      base::traffic_observer{.observe = [share = std::shared_ptr<traffic_share>()](const client_traffic& now) mutable {
-        if (!share) share = std::make_shared<traffic_share>(now);
-        share->update(now);
-      }};
+  options.on_statistics = [share = std::shared_ptr<traffic_share>()](const client::statistics& counted) mutable {
+    const client_traffic now = sum_over_brokers(counted);
+    if (!share) share = std::make_shared<traffic_share>(now);
+    share->update(now);
+  };
 }
 
 std::vector<client_traffic> observed_traffic() {

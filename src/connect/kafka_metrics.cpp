@@ -95,7 +95,7 @@ void add_task_series(const herder::running_task* running, std::string_view label
 }
 
 void add_client_series(kafka_families& to) {
-  for (const base::client_traffic& one : observed_traffic()) {
+  for (const client_traffic& one : observed_traffic()) {
     const std::string labels = fmt::format(R"(clientId="{}")", metric_label(one.client_id));
     if (one.kind == "producer") {
       to.add("kafka_producer_connection_count", labels, one.connections);

@@ -328,6 +328,11 @@ struct described_log_dir {
   /// Takes no new partitions. Of brokers from 4.3.
   bool is_cordoned = false;
   std::vector<log_dir_replica> replicas = {};
+  /// Equal for directories of one broker that share their free space. Empty if it is unknown, as from Apache Kafka.
+  std::string file_system_id = {};
+  /// Sentences that name the directory; only moldau sends them. Problems hinder clients now, and warnings are risks.
+  std::vector<std::string> problems = {};
+  std::vector<std::string> warnings = {};
 };
 
 /// A time that ListOffsets knows by a number of its own, or milliseconds since 1970.

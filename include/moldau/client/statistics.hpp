@@ -27,6 +27,8 @@ struct broker_statistics {
   /// -1 while it is known as a bootstrap server only.
   broker_id id = no_broker;
   bool is_connected = false;
+  /// The connections that are open now.
+  std::uint64_t connections = 0;
   std::uint64_t connects = 0;
   /// Attempts that came to nothing.
   std::uint64_t connect_failures = 0;

@@ -12,7 +12,7 @@
 #include "admin/operations/health.hpp"
 #include "admin/operations/quorum.hpp"
 #include "admin/operations/rebalances.hpp"
-#include "client/admin/log_dir_reports.hpp"
+#include "moldau/client/admin.hpp"
 
 namespace moldau::console {
 namespace {
@@ -22,7 +22,7 @@ constexpr std::int64_t risks_interval_ms = 30'000;
 constexpr std::int64_t settings_interval_ms = 10'000;
 constexpr auto settings_timeout = std::chrono::seconds(3);
 
-using log_dirs = client::outcomes<broker_id, std::vector<client::log_dir_report>>;
+using log_dirs = client::outcomes<broker_id, std::vector<client::described_log_dir>>;
 
 bool is_silence(const error& why) {
   return why.code == errc::timed_out || why.code == errc::request_timed_out || why.code == errc::network_exception;
@@ -54,7 +54,7 @@ void add_brokers(cluster_sample& out, const client::described_cluster& cluster) 
   }
 }
 
-void add_disk(cluster_sample& out, broker_id broker, const client::log_dir_report& directory) {
+void add_disk(cluster_sample& out, broker_id broker, const client::described_log_dir& directory) {
   node_sample& node = out.nodes.at(broker);
   disk_sample disk{.path = directory.path};
   if (directory.state != errc::none) {
@@ -91,7 +91,7 @@ void add_disks(cluster_sample& out, const result<log_dirs>& all) {
   if (!all) return warn_missing(out, "disks", all.error());
   for (const auto& [broker, directories] : *all) {
     if (directories) {
-      for (const client::log_dir_report& directory : *directories) add_disk(out, broker, directory);
+      for (const client::described_log_dir& directory : *directories) add_disk(out, broker, directory);
     } else if (is_silence(directories.error())) {
       out.nodes.at(broker).state = "down";
       out.nodes.at(broker).problems.push_back("The broker doesn't respond: " + directories.error().message);
@@ -220,7 +220,7 @@ result<cluster_sample> cluster_sampler::take(const cluster_sample& before) {
   MOLDAU_TRY(read_topics(out));
   // Without names the call would go to all brokers.
   auto disks = running.empty() ? async<log_dirs>(log_dirs())
-               : may_describe  ? client::report_log_dirs(admin_, std::move(running))
+               : may_describe  ? admin_.describe_log_dirs(std::move(running))
                                : denied;
   read_groups(out);
   // Commits come before end offsets, so that no lag is negative.

@@ -9,7 +9,7 @@
 #include "admin/console/sample.hpp"
 #include "admin/console/view_sampler.hpp"
 #include "admin/operations/risks.hpp"
-#include "client/admin/log_dir_reports.hpp"
+#include "moldau/client/admin.hpp"
 
 namespace moldau::console {
 
@@ -36,7 +36,7 @@ class cluster_sampler {
   void read_transactions(cluster_sample& out);
   void add_quorum(cluster_sample& out, const result<client::described_quorum>& quorum) const;
   void judge_brokers(cluster_sample& out,
-                     const client::outcomes<broker_id, std::vector<client::log_dir_report>>& directories);
+                     const client::outcomes<broker_id, std::vector<client::described_log_dir>>& directories);
   void add_rebalances(cluster_sample& out);
   void add_risks(cluster_sample& out, const result<client::described_quorum>& quorum);
 

@@ -18,7 +18,7 @@
 #include "admin/operations/quorum.hpp"
 #include "admin/operations/risks.hpp"
 #include "admin/operations/tiering_health.hpp"
-#include "client/admin/log_dir_reports.hpp"
+#include "moldau/client/admin.hpp"
 #include "server/balance/plan.hpp"
 
 namespace moldau::operations {
@@ -91,15 +91,15 @@ std::optional<std::int64_t> find_number(const std::vector<client::config_entry>&
   return number;
 }
 
-void add_directory_findings(broker_id broker, const client::log_dir_report& directory, broker_findings& out) {
+void add_directory_findings(broker_id broker, const client::described_log_dir& directory, broker_findings& out) {
   if (directory.state != errc::none) {
     out.problems.push_back(
         fmt::format("broker {}: the log directory {} is offline. Repair or replace its disk, and restart the broker",
                     broker.value(), directory.path));
   }
-  for (const std::string& text : directory.status.problems)
+  for (const std::string& text : directory.problems)
     out.problems.push_back(fmt::format("broker {}: {}", broker.value(), text));
-  for (const std::string& text : directory.status.warnings)
+  for (const std::string& text : directory.warnings)
     out.warnings.push_back(fmt::format("broker {}: {}", broker.value(), text));
 }
 
@@ -117,7 +117,7 @@ void check_disk_health(client::admin& admin, const std::vector<client::cluster_n
   struct disk_probe {
     broker_id broker;
     decltype(admin.describe_configs({})) configs;
-    decltype(client::report_log_dirs(admin, {})) directories;
+    decltype(admin.describe_log_dirs({})) directories;
   };
   // One call for each broker, so that a timeout doesn't discard the others' responses.
   std::vector<disk_probe> probes;
@@ -127,7 +127,7 @@ void check_disk_health(client::admin& admin, const std::vector<client::cluster_n
                                          .name = std::to_string(node.id.value())};
     probes.push_back({.broker = node.id,
                       .configs = admin.describe_configs({broker}).within(disk_probe_timeout),
-                      .directories = client::report_log_dirs(admin, {node.id}).within(disk_probe_timeout)});
+                      .directories = admin.describe_log_dirs({node.id}).within(disk_probe_timeout)});
   }
   for (disk_probe& probe : probes) {
     const auto configs = std::move(probe.configs).get();
@@ -146,7 +146,7 @@ void check_disk_health(client::admin& admin, const std::vector<client::cluster_n
     const broker_findings found = judge_broker(probe.broker, *directories->begin()->second, settings);
     out.problems.insert(out.problems.end(), found.problems.begin(), found.problems.end());
     out.warnings.insert(out.warnings.end(), found.warnings.begin(), found.warnings.end());
-    for (const client::log_dir_report& directory : *directories->begin()->second) {
+    for (const client::described_log_dir& directory : *directories->begin()->second) {
       if (directory.total_bytes > 0)
         out.outline.disks.push_back({probe.broker, directory.path, directory.usable_bytes, directory.total_bytes});
     }
@@ -171,13 +171,13 @@ std::string describe_fenced_broker(broker_id broker) {
       broker.value());
 }
 
-broker_findings judge_broker(broker_id broker, const std::vector<client::log_dir_report>& directories,
+broker_findings judge_broker(broker_id broker, const std::vector<client::described_log_dir>& directories,
                              const std::vector<client::config_entry>& settings) {
   broker_findings out;
   add_tiering_problem(broker, directories, out.problems);
-  for (const client::log_dir_report& directory : directories) add_directory_findings(broker, directory, out);
+  for (const client::described_log_dir& directory : directories) add_directory_findings(broker, directory, out);
   const auto configured = find_number(settings, "moldau.log.reserve.bytes");
-  // Apache Kafka and older versions keep no reserve.
+  // Apache Kafka keeps no reserve.
   if (!configured) return out;
   for (const client::described_log_dir& directory : directories) {
     if (directory.state != errc::none || directory.total_bytes <= 0) continue;

@@ -8,7 +8,6 @@
 #include <vector>
 
 #include "admin/operations/risks.hpp"
-#include "client/admin/log_dir_reports.hpp"
 #include "moldau/client/admin.hpp"
 
 /// The judgement of a cluster's health. `moldau cluster health` reads the facts with `check_health`. The console reads
@@ -51,7 +50,7 @@ struct broker_findings {
 };
 
 /// `settings` is the broker's configuration; empty if the user may not read it.
-[[nodiscard]] broker_findings judge_broker(broker_id broker, const std::vector<client::log_dir_report>& directories,
+[[nodiscard]] broker_findings judge_broker(broker_id broker, const std::vector<client::described_log_dir>& directories,
                                            const std::vector<client::config_entry>& settings);
 
 /// For a cluster without `__consumer_offsets`: adds a warning, once, if that topic can't be created.

@@ -9,8 +9,8 @@
 #include <utility>
 
 #include "admin/operations/largest_topics.hpp"
-#include "client/admin/log_dir_reports.hpp"
 #include "client/admin/node_reports.hpp"
+#include "moldau/client/admin.hpp"
 
 namespace moldau::operations {
 namespace {
@@ -72,9 +72,9 @@ std::string complete_node_warning(client::admin& admin, broker_id id, const std:
   const auto is_named = [&](const auto& disk) { return text.starts_with(disk.path + " has "); };
   if (std::ranges::none_of(disks, [&](const disk_space& disk) { return disk.broker == id && is_named(disk); }))
     return out;
-  const auto described = client::report_log_dirs(admin, {id}).within(node_report_timeout).get();
+  const auto described = admin.describe_log_dirs({id}).within(node_report_timeout).get();
   if (!described || !described->contains(id) || !described->at(id)) return out;
-  for (const client::log_dir_report& directory : *described->at(id)) {
+  for (const client::described_log_dir& directory : *described->at(id)) {
     if (is_named(directory)) out += name_largest_topics(directory);
   }
   return out;

@@ -4,7 +4,7 @@
 
 namespace moldau::operations {
 
-void add_tiering_problem(broker_id broker, const std::vector<client::log_dir_report>& directories,
+void add_tiering_problem(broker_id broker, const std::vector<client::described_log_dir>& directories,
                          std::vector<std::string>& problems) {
   std::vector<const client::log_dir_replica*> stuck;
   for (const client::described_log_dir& directory : directories) {

@@ -5,6 +5,7 @@
 #include "client/admin/admin_impl.hpp"
 #include "core/base/release.hpp"
 #include "core/base/topic_name.hpp"
+#include "core/wire/directory_status.hpp"
 #include "core/wire/protocol/api_versions_request.hpp"
 #include "core/wire/protocol/api_versions_response.hpp"
 #include "core/wire/protocol/describe_cluster_request.hpp"
@@ -125,21 +126,6 @@ rt::task<result<outcomes<std::string>>> admin::impl::update_features(call_token 
   co_return out;
 }
 
-rt::task<result<outcomes<broker_id, std::vector<described_log_dir>>>> admin::impl::describe_log_dirs(
-    call_token call, std::vector<broker_id> of) {
-  MOLDAU_CO_TRY_ASSIGN(auto reports, co_await report_log_dirs(std::move(call), std::move(of)));
-  outcomes<broker_id, std::vector<described_log_dir>> out;
-  for (auto& [id, reported] : reports) {
-    if (reported) {
-      out[id] = std::vector<described_log_dir>(std::make_move_iterator(reported->begin()),
-                                               std::make_move_iterator(reported->end()));
-    } else {
-      out[id] = std::unexpected(reported.error());
-    }
-  }
-  co_return out;
-}
-
 async<wire::node_report> report_node(admin& with, broker_id through, wire::node_query query) {
   const auto& body = admin::impl::behind(with);
   return body->home().start<wire::node_report>(
@@ -157,19 +143,10 @@ rt::task<result<wire::node_report>> admin::impl::report_node(call_token call, br
   MOLDAU_CO_TRY_ASSIGN(const auto answer, co_await to->call<describe_cluster_response>(request));
   auto report = wire::find_node_field<wire::node_report>(answer->unknown_tags);
   if (report) co_return *std::move(report);
-  co_return fail(errc::unsupported_version,
-                 "it is Apache Kafka or an older moldau, or this user lacks Describe on the cluster");
+  co_return fail(errc::unsupported_version, "it is Apache Kafka, or this user lacks Describe on the cluster");
 }
 
-async<outcomes<broker_id, std::vector<log_dir_report>>> report_log_dirs(admin& with, std::vector<broker_id> of) {
-  const auto& body = admin::impl::behind(with);
-  return body->home().start<outcomes<broker_id, std::vector<log_dir_report>>>(
-      [self = body, of = std::move(of)](call_token call) mutable {
-        return self->report_log_dirs(std::move(call), std::move(of));
-      });
-}
-
-rt::task<result<outcomes<broker_id, std::vector<log_dir_report>>>> admin::impl::report_log_dirs(
+rt::task<result<outcomes<broker_id, std::vector<described_log_dir>>>> admin::impl::describe_log_dirs(
     call_token call, std::vector<broker_id> of) {
   const auto self = shared_from_this();
   MOLDAU_CO_TRY(co_await learn_brokers(call));
@@ -189,7 +166,7 @@ rt::task<result<outcomes<broker_id, std::vector<log_dir_report>>>> admin::impl::
       if (call.is_cancelled() || !co_await timer.wait()) co_return answer;
     }
   };
-  outcomes<broker_id, std::vector<log_dir_report>> out;
+  outcomes<broker_id, std::vector<described_log_dir>> out;
   co_await for_each_concurrently(of, [&](broker_id id) -> rt::task<void> {
     const auto answer = co_await ask(id);
     if (!answer) {
@@ -201,14 +178,17 @@ rt::task<result<outcomes<broker_id, std::vector<log_dir_report>>>> admin::impl::
       out[id] = std::unexpected(outcome.error());
       co_return;
     }
-    std::vector<log_dir_report> directories;
+    std::vector<described_log_dir> directories;
     for (const auto& found : (*answer)->results) {
+      wire::directory_status status = wire::directory_status::find(found.unknown_tags);
       described_log_dir directory{.path = std::string(found.log_dir),
                                   .state = found.error_code,
                                   .total_bytes = found.total_bytes,
                                   .usable_bytes = found.usable_bytes,
                                   .is_cordoned = found.is_cordoned,
-                                  .replicas = {}};
+                                  .file_system_id = std::move(status.file_system_id),
+                                  .problems = std::move(status.problems),
+                                  .warnings = std::move(status.warnings)};
       for (const auto& topic : found.topics) {
         for (const auto& p : topic.partitions) {
           directory.replicas.push_back({.partition = {std::string(topic.name), p.partition_index},
@@ -223,7 +203,7 @@ rt::task<result<outcomes<broker_id, std::vector<log_dir_report>>>> admin::impl::
           directory.replicas.back().tiering_error = std::move(tiering->error);
         }
       }
-      directories.push_back({std::move(directory), wire::directory_status::find(found.unknown_tags)});
+      directories.push_back(std::move(directory));
     }
     out[id] = std::move(directories);
   });

@@ -11,7 +11,6 @@
 #include <vector>
 
 #include "client/admin/admin_share_backlogs.hpp"
-#include "client/admin/log_dir_reports.hpp"
 #include "client/admin/node_reports.hpp"
 #include "client/admin/topic_rights.hpp"
 #include "client/cluster/cluster.hpp"
@@ -128,8 +127,6 @@ class admin::impl : public std::enable_shared_from_this<admin::impl> {
   rt::task<result<outcomes<broker_id, std::vector<described_log_dir>>>> describe_log_dirs(call_token call,
                                                                                           std::vector<broker_id> of);
   rt::task<result<wire::node_report>> report_node(call_token call, broker_id through, wire::node_query query);
-  rt::task<result<outcomes<broker_id, std::vector<log_dir_report>>>> report_log_dirs(call_token call,
-                                                                                     std::vector<broker_id> of);
 
   // admin_members.cpp
   rt::task<result<void>> unregister_broker(call_token call, broker_id id);

@@ -12,7 +12,6 @@
 #include "client/guarded_log.hpp"
 #include "client/interceptors.hpp"
 #include "client/time.hpp"
-#include "core/base/traffic_observer.hpp"
 #include "core/values/backoff.hpp"
 #include "core/wire/protocol/find_coordinator_request.hpp"
 #include "core/wire/protocol/find_coordinator_response.hpp"
@@ -396,7 +395,8 @@ statistics cluster::count(std::string kind) const {
     auto& broker = by_address[key.second];
     broker.address = key.second;
     if (const auto id = ids.find(key.second); id != ids.end()) broker.id = id->second;
-    broker.is_connected = broker.is_connected || (known->connection && known->connection->is_open());
+    if (known->connection && known->connection->is_open()) ++broker.connections;
+    broker.is_connected = broker.connections > 0;
     broker.connects += known->connects;
     broker.connect_failures += known->connect_failures;
     broker.disconnects += known->disconnects;
@@ -419,17 +419,7 @@ rt::task<void> cluster::reporting(std::shared_ptr<cluster> self, std::string kin
     statistics counted = self->count(kind);
     if (add) add(counted);
     try {
-      if (const auto* observer = self->options_.on_statistics.target<base::traffic_observer>()) {
-        base::client_traffic sum{.kind = kind, .client_id = counted.client_id};
-        for (const auto& [key, known] : self->links_) {
-          sum.connections += known->connection && known->connection->is_open() ? 1 : 0;
-          sum.sent_bytes += static_cast<std::int64_t>(known->traffic->sent_bytes);
-          sum.received_bytes += static_cast<std::int64_t>(known->traffic->received_bytes);
-        }
-        observer->observe(sum);
-      } else {
-        self->options_.on_statistics(counted);
-      }
+      self->options_.on_statistics(counted);
     } catch (...) {
       log_exception(self->options_.log, caught_exception("on_statistics"));
     }

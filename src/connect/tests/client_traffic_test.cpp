@@ -8,13 +8,16 @@
 namespace moldau::connect {
 namespace {
 
-void report_traffic(const client::client_options& of, std::int64_t sent_bytes, std::int64_t connections) {
-  of.on_statistics.target<base::traffic_observer>()->observe(
-      {.kind = "producer", .client_id = "twin", .connections = connections, .sent_bytes = sent_bytes});
+void report_traffic(const client::client_options& of, std::uint64_t sent_bytes, std::uint64_t connections) {
+  client::statistics counted;
+  counted.kind = "producer";
+  counted.client_id = "twin";
+  counted.brokers = {{.connections = connections, .sent_bytes = sent_bytes - 1}, {.sent_bytes = 1}};
+  of.on_statistics(counted);
 }
 
 std::string twins_traffic() {
-  for (const base::client_traffic& each : observed_traffic()) {
+  for (const client_traffic& each : observed_traffic()) {
     if (each.client_id == "twin") return fmt::format("{} connections, {} bytes", each.connections, each.sent_bytes);
   }
   return "none";

@@ -41,7 +41,7 @@ struct directory_status {
     return out;
   }
 
-  /// From a directory's `unknown_tags`. Empty for Apache Kafka and older versions.
+  /// From a directory's `unknown_tags`. Empty for Apache Kafka.
   template <typename Tags>
   [[nodiscard]] static directory_status find(const Tags& tags) {
     for (const auto& field : tags) {

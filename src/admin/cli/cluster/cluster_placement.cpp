@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "client/admin/log_dir_reports.hpp"
+#include "moldau/client/admin.hpp"
 
 namespace moldau::cli {
 namespace {
@@ -15,9 +15,9 @@ std::vector<broker_id> brokers_without(std::vector<broker_id> all, const std::ve
   return all;
 }
 
-void add_log_dirs(disk_usage& to, balance::broker& broker, const std::vector<client::log_dir_report>& directories) {
+void add_log_dirs(disk_usage& to, balance::broker& broker, const std::vector<client::described_log_dir>& directories) {
   broker.is_cordoned = true;
-  for (const client::log_dir_report& directory : directories) {
+  for (const client::described_log_dir& directory : directories) {
     for (const client::log_dir_replica& replica : directory.replicas) {
       if (replica.is_future) continue;
       to.replica_bytes[replica.partition][broker.id] = replica.size_bytes;
@@ -30,7 +30,7 @@ void add_log_dirs(disk_usage& to, balance::broker& broker, const std::vector<cli
     if (directory.total_bytes > 0) {
       broker.add_directory({.total_bytes = directory.total_bytes,
                             .usable_bytes = directory.usable_bytes,
-                            .file_system_id = directory.status.file_system_id});
+                            .file_system_id = directory.file_system_id});
     }
   }
 }
@@ -68,7 +68,7 @@ result<disk_usage> read_disk_usage(client::admin& admin) {
   for (const client::cluster_node& node : cluster.nodes) {
     if (!node.is_fenced) running.push_back(node.id);
   }
-  MOLDAU_TRY_ASSIGN(const auto described, client::report_log_dirs(admin, std::move(running)).get());
+  MOLDAU_TRY_ASSIGN(const auto described, admin.describe_log_dirs(std::move(running)).get());
   disk_usage out;
   for (const client::cluster_node& node : cluster.nodes) {
     balance::broker& broker = out.brokers.emplace_back(balance::broker{.id = node.id, .rack = node.rack.value_or("")});
