@@ -7,7 +7,6 @@
 
 #include "moldau/client/producer.hpp"
 #include "moldau/streams/query_service.hpp"
-#include "moldau/streams/table_joins.hpp"
 #include "python/binding/builder.hpp"
 #include "python/binding/event_queue.hpp"
 
@@ -130,7 +129,7 @@ object metrics_of_application(const instance_ptr& instance) {
   for (const streams::task_metrics& task : all.tasks) append(tasks, make_str(task.id));
   const object standbys = make_list();
   for (const streams::standby_metrics& standby : all.standbys) append(standbys, make_str(standby.id));
-  const auto series = call_application(instance, [](streams::application& of) { return streams::to_prometheus(of); });
+  const auto series = call_application(instance, [](streams::application& of) { return of.metrics().to_prometheus(); });
   for (const object& more : {make_int(all.lag()), tasks, standbys, make_bool(all.is_balanced), make_message(series)}) {
     append(out, more);
   }

@@ -42,18 +42,8 @@ enum class guarantee : std::uint8_t {
   exactly_once,   ///< Results, changelogs and offsets are committed in one transaction: `exactly_once_v2`.
 };
 
-/// A `guarantee` that remembers whether the program has chosen it. Assign and compare it as a `guarantee`.
-struct guarantee_setting {
-  constexpr guarantee_setting() = default;
-  constexpr guarantee_setting(guarantee chosen) : value(chosen), is_chosen(true) {}  // NOLINT(*-explicit-*)
-  constexpr operator guarantee() const { return value; }                             // NOLINT(*-explicit-*)
-
-  guarantee value = guarantee::at_least_once;
-  /// If not, the builder's edition decides.
-  bool is_chosen = false;
-  /// `from_properties` has filled in the default `commit_interval_ms` of `value`.
-  bool has_set_commit_interval = false;
-};
+/// Empty leaves the choice to the builder's edition.
+using guarantee_setting = std::optional<guarantee>;
 
 /// For `commit_interval_ms`: 30000, or 100 with `guarantee::exactly_once`.
 inline constexpr std::int64_t default_commit_interval = std::numeric_limits<std::int64_t>::min();
@@ -80,6 +70,10 @@ struct application_options {
   /// Memory for the caches and uncommitted changes of all stores on disk, whatever the number of tasks and threads, in
   /// bytes; 8 MiB at least. Default: 134217728. `state.memory.max.bytes` (not in Kafka)
   std::size_t state_memory_bytes = std::size_t{128} << 20U;
+  /// The memory of the record cache for all threads, in bytes. With a cache, aggregations forward only each key's
+  /// latest result, at each commit or when the cache is full. With 0 they forward every update. Default: 0.
+  /// `statestore.cache.max.bytes`
+  std::size_t record_cache_bytes = 0;
   /// At least once, or exactly once (`exactly_once_v2`); then the results' readers need
   /// `isolation.level=read_committed`. Edition 2027 makes exactly-once the default. Default: at_least_once.
   /// `processing.guarantee`
@@ -156,11 +150,8 @@ struct application_options {
   /// it throws is logged.
   std::function<void(application_state now, application_state before)> on_state_change = {};
 
-  /// The key under which `client_properties` holds the size of the record cache.
-  static constexpr const char* record_cache_property = "statestore.cache.max.bytes";
-  /// Turns the record cache on: aggregations then forward only the latest result of each key at each commit, or earlier
-  /// once the results of all threads take this many bytes. Default: 0, and every update is forwarded.
-  void set_record_cache_bytes(std::size_t bytes) { client_properties[record_cache_property] = std::to_string(bytes); }
+  /// Sets `record_cache_bytes`.
+  void set_record_cache_bytes(std::size_t bytes) { record_cache_bytes = bytes; }
 
   /// From Kafka's property names. Errors: `errc::invalid_argument` with every mistake, a line each.
   [[nodiscard]] MOLDAU_API static result<application_options> from_properties(const client::properties& from);

@@ -2,6 +2,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -94,6 +95,14 @@ struct record_counts {
   std::uint64_t restored = 0;
 };
 
+/// Totals of one join of a stream with a table, in one instance since its start.
+struct join_counts {
+  /// Records that looked for a row.
+  std::uint64_t lookups = 0;
+  /// Records that found none.
+  std::uint64_t misses = 0;
+};
+
 /// A snapshot of one instance. States are current; each thread updates its numbers once a second, between records.
 struct application_metrics {
   std::string application_id;
@@ -115,6 +124,8 @@ struct application_metrics {
   std::int64_t last_rebalance_ms = 0;
   /// Whether the last assignment is final: no task in the group waits for a warm-up or for its former owner.
   bool is_balanced = false;
+  /// By the name of the join's step.
+  std::map<std::string, join_counts> joins = {};
 
   /// The sum over all inputs.
   [[nodiscard]] MOLDAU_API std::int64_t lag() const;

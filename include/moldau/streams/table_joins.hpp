@@ -1,6 +1,5 @@
 #pragma once
 
-#include <cstdint>
 #include <map>
 #include <string>
 #include <utility>
@@ -25,18 +24,14 @@ inline void load_first(builder& flow, std::string topic) {
   load_first(*flow.graph(), std::move(topic));
 }
 
-/// Totals of one join of a stream with a table, in one instance since its start.
-struct join_counts {
-  /// Records that looked for a row.
-  std::uint64_t lookups = 0;
-  /// Records that found none.
-  std::uint64_t misses = 0;
-};
+/// Short for `of.metrics().joins`.
+[[nodiscard]] inline std::map<std::string, join_counts> join_metrics(const application& of) {
+  return of.metrics().joins;
+}
 
-/// By the name of the join's step. Any thread may call it; the numbers are updated once a second.
-[[nodiscard]] MOLDAU_API std::map<std::string, join_counts> join_metrics(const application& of);
-
-/// The series of `application_metrics::to_prometheus`, and those of `join_metrics`.
-[[nodiscard]] MOLDAU_API std::string to_prometheus(const application& of);
+/// Short for `of.metrics().to_prometheus()`.
+[[nodiscard]] inline std::string to_prometheus(const application& of) {
+  return of.metrics().to_prometheus();
+}
 
 }  // namespace moldau::streams

@@ -51,7 +51,7 @@ TEST(StreamsProperties, ExactlyOnceHasItsOwnDefaultsAndRefusesSettingsThatBreakI
     return application_options::from_properties(more);
   };
   const application_options usual = read({}).value();
-  EXPECT_EQ(usual.commit_interval_ms, 100);
+  EXPECT_EQ(commit_interval_of(usual), 100);
   EXPECT_EQ(commit_interval_of({.guarantee = guarantee::exactly_once}), 100);
   EXPECT_EQ(commit_interval_of({}), 30'000);
   const client_settings clients = settle_clients(usual).value();
@@ -64,6 +64,13 @@ TEST(StreamsProperties, ExactlyOnceHasItsOwnDefaultsAndRefusesSettingsThatBreakI
   EXPECT_THAT(read({{"commit.interval.ms", "30000"}}).error().message, ::testing::HasSubstr("would time out"));
   EXPECT_FALSE(read({{"restore.consumer.isolation.level", "read_uncommitted"}}));
   EXPECT_FALSE(settle_clients(read({{"producer.transactional.id", "mine"}}).value())->producer.transactional_id);
+}
+
+TEST(StreamsProperties, TheCommitIntervalFollowsAGuaranteeThatIsChosenLater) {
+  application_options read = application_options::from_properties({{"application.id", "app"}}).value();
+  EXPECT_FALSE(read.guarantee.has_value());
+  read.guarantee = guarantee::exactly_once;
+  EXPECT_EQ(commit_interval_of(read), 100);
 }
 
 TEST(StreamsProperties, ClientPropertiesReachTheirClientsAndTheLongestPrefixWins) {

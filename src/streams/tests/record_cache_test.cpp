@@ -8,7 +8,6 @@
 #include <random>
 
 #include "moldau/streams/application.hpp"
-#include "streams/runtime/application/client_settings.hpp"
 #include "streams/tests/one_task.hpp"
 
 namespace moldau::streams {
@@ -151,14 +150,14 @@ TEST(RecordCache, AResultThatFailsAtTheCommitIsItsOwnDeadLetter) {
 TEST(RecordCache, IsOffUnlessAPropertySetsIt) {
   const auto bytes_with = [](client::properties more) {
     more.insert({{"application.id", "app"}, {"bootstrap.servers", "localhost:9092"}});
-    return settle_clients(application_options::from_properties(more).value()).value().record_cache_bytes;
+    return application_options::from_properties(more).value().record_cache_bytes;
   };
   EXPECT_EQ(bytes_with({}), 0);
   EXPECT_EQ(bytes_with({{"cache.max.bytes.buffering", "5"}}), 5);
   EXPECT_EQ(bytes_with({{"cache.max.bytes.buffering", "5"}, {"statestore.cache.max.bytes", "0"}}), 0);
   application_options options;
-  options.client_properties["statestore.cache.max.bytes"] = "much";
-  EXPECT_FALSE(settle_clients(options));
+  options.set_record_cache_bytes(7);
+  EXPECT_EQ(options.record_cache_bytes, 7);
 }
 
 }  // namespace record_caches

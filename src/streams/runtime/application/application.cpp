@@ -67,16 +67,9 @@ result<void> check_options(const application_options& options) {
   return fail(errc::invalid_argument, fmt::format("{}", fmt::join(mistakes, "\n")));
 }
 
-// Programs of releases up to 0.7 have only `value`, and padding in place of the rest. They have no edition either, so
-// the other members may be read only for a topology with one.
-static_assert(offsetof(guarantee_setting, value) == 0 && sizeof(guarantee_setting) <= alignof(std::int64_t));
-
 /// Returns whether exactly-once was turned on.
 bool apply_default_guarantee(const topology_parts& parts, application_options& options) {
-  if (!parts.is_exactly_once_by_default || options.guarantee.is_chosen) return false;
-  if (options.guarantee.has_set_commit_interval && options.commit_interval_ms == commit_interval_of({})) {
-    options.commit_interval_ms = default_commit_interval;
-  }
+  if (!parts.is_exactly_once_by_default || options.guarantee) return false;
   options.guarantee = guarantee::exactly_once;
   return true;
 }
@@ -340,7 +333,7 @@ thread_services application::impl::services_of(const member& of, std::size_t num
           .number = number,
           .clients = clients_.calling_back_on(of.thread.get()),
           .queries = is_global_reader ? nullptr : of.queries.get(),
-          .record_caches = {.max_bytes = clients_.record_cache_bytes / options_.threads,
+          .record_caches = {.max_bytes = options_.record_cache_bytes / options_.threads,
                             .timer = make_work_timer<flush_timer>(options_, clients_, *of.home)},
           .bursts = make_work_timer<burst_timer>(options_, clients_, *of.home)};
 }
@@ -507,7 +500,10 @@ application_state application::state() const {
   return impl_->board().state();
 }
 application_metrics application::metrics() const {
-  return impl_->board().metrics();
+  application_metrics out = impl_->board().metrics();
+  out.joins = impl_->board().joins();
+  std::erase_if(out.joins, [&](const auto& each) { return is_side_of_join(impl_->flow().parts().at(each.first)); });
+  return out;
 }
 std::shared_ptr<detail::query_service> application::query_service() const {
   return impl_->queries();
@@ -523,13 +519,6 @@ result<void> application::close(std::chrono::milliseconds within) {
   within = std::clamp(within, std::chrono::milliseconds(0), std::chrono::milliseconds(interval_max_ms));
   impl_->stop(within);
   return impl_->wait(within);
-}
-
-std::map<std::string, join_counts> join_metrics(const application& of) {
-  const application::impl& app = application::impl::behind(of);
-  std::map<std::string, join_counts> out = app.board().joins();
-  std::erase_if(out, [&](const auto& each) { return is_side_of_join(app.flow().parts().at(each.first)); });
-  return out;
 }
 
 }  // namespace moldau::streams

@@ -29,7 +29,6 @@ class application::impl : public std::enable_shared_from_this<application::impl>
   impl(std::shared_ptr<const topology> flow, application_options options, client_settings clients,
        std::unique_ptr<storage_keeper> storage);
 
-  [[nodiscard]] static const impl& behind(const application& handle) { return *handle.impl_; }
   [[nodiscard]] const status_board& board() const { return board_; }
   [[nodiscard]] const topology& flow() const { return *flow_; }
   [[nodiscard]] const std::shared_ptr<query_router>& queries() const { return queries_; }

@@ -263,12 +263,9 @@ result<application_options> application_options::from_properties(const client::p
   } else if (wanted) {
     in.wrong("processing.guarantee", "must be at_least_once or exactly_once_v2");
   }
-  out.guarantee.has_set_commit_interval = out.commit_interval_ms == default_commit_interval;
-  out.commit_interval_ms = commit_interval_of(out);
   // The later name wins, as in Kafka Streams.
-  std::size_t record_cache_bytes = 0;
-  in.take_number_or_warn("cache.max.bytes.buffering", record_cache_bytes, 0);
-  in.take_number_or_warn("statestore.cache.max.bytes", record_cache_bytes, 0);
+  in.take_number_or_warn("cache.max.bytes.buffering", out.record_cache_bytes, 0);
+  in.take_number_or_warn("statestore.cache.max.bytes", out.record_cache_bytes, 0);
   std::vector<std::string> ignored;
   for (const std::string_view name : known_without_effect) {
     if (in.take(name)) ignored.emplace_back(name);
@@ -287,7 +284,6 @@ result<application_options> application_options::from_properties(const client::p
   });
 
   read_client_properties(in, out);
-  if (record_cache_bytes > 0) out.set_record_cache_bytes(record_cache_bytes);
   if (!in.mistakes().empty()) {
     return fail(errc::invalid_argument, fmt::format("{}", fmt::join(in.mistakes(), "\n")));
   }

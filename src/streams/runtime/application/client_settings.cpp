@@ -6,7 +6,6 @@
 #include <algorithm>
 #include <array>
 #include <cctype>
-#include <charconv>
 #include <initializer_list>
 #include <optional>
 #include <ranges>
@@ -86,18 +85,6 @@ class settings_reader {
   explicit settings_reader(const application_options& options) : options_(options), given_(options.client_properties) {
     ignored_.insert(options.client.ignored_properties.begin(), options.client.ignored_properties.end());
     std::erase_if(given_, [&](const auto& each) { return !is_usable(each.first, each.second); });
-  }
-
-  [[nodiscard]] std::size_t take_record_cache_bytes() {
-    const auto given = given_.extract(application_options::record_cache_property);
-    if (!given) return 0;
-    const std::string& text = given.mapped();
-    std::size_t bytes = 0;
-    const auto read = std::from_chars(text.data(), text.data() + text.size(), bytes);
-    if (read.ec != std::errc() || read.ptr != text.data() + text.size()) {
-      add_mistakes(fmt::format("{} must be a number from 0", given.key()));
-    }
-    return bytes;
   }
 
   /// Later prefixes win.
@@ -229,7 +216,6 @@ client_settings client_settings::calling_back_on(executor* handlers) const {
 result<client_settings> settle_clients(const application_options& options) {
   settings_reader in(options);
   client_settings out;
-  out.record_cache_bytes = in.take_record_cache_bytes();
   const client::properties of_producer = in.with_prefixes({"producer."});
   out.producer = in.parse<client::producer_options>(of_producer);
   out.producer.client = in.merge_common(out.producer.client, of_producer);

@@ -21,8 +21,6 @@ struct client_settings {
   client::client_options admin;
   /// Properties that have no effect, to be logged once.
   std::vector<std::string> ignored;
-  /// `statestore.cache.max.bytes`, which `application_options` keeps among the clients' properties.
-  std::size_t record_cache_bytes = 0;
   /// How often the topics that match the patterns are listed.
   std::int64_t topic_listing_interval_ms = 0;
 

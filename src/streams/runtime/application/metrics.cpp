@@ -6,7 +6,6 @@
 #include <vector>
 
 #include "moldau/streams/metrics.hpp"
-#include "moldau/streams/table_joins.hpp"
 
 namespace moldau::streams {
 namespace {
@@ -103,19 +102,13 @@ std::string application_metrics::to_prometheus() const {
       page.add_gauge("restore_remaining", "Changelog offsets that are still to be read", store.restore_remaining, of);
     }
   }
-  return page.text();
-}
-
-std::string to_prometheus(const application& of) {
-  const application_metrics all = of.metrics();
-  metrics_page page(all.application_id);
-  for (const auto& [step, counts] : join_metrics(of)) {
+  for (const auto& [step, counts] : joins) {
     page.add_counter("join_lookups_total", "Records of a stream that looked for a table's row", counts.lookups,
                      {{"step", step}});
     page.add_counter("join_misses_total", "Records of a stream that found no row in the table", counts.misses,
                      {{"step", step}});
   }
-  return all.to_prometheus() + page.text();
+  return page.text();
 }
 
 }  // namespace moldau::streams
