@@ -32,7 +32,7 @@ class RegistrySettings : public RegistryApi {
 
 TEST_F(RegistrySettings, AChangeKeepsOtherSettingsAndNullRemovesOne) {
   call(put, "/config/a", R"({"compatibility":"FULL","compatibilityGroup":"g","validateFields":true})");
-  EXPECT_EQ(call(put, "/config/a", R"({"compatibilityGroup":null,"compatibility":null,"validateRules":false})"),
+  EXPECT_EQ(call(put, "/config/a", R"({"compatibilityGroup":null,"validateRules":false})"),
             R"({"validateFields":true,"compatibility":"FULL"})");
   restart();
   EXPECT_EQ(call(get, "/config/a"), R"({"compatibilityLevel":"FULL","validateFields":true})");
@@ -40,6 +40,7 @@ TEST_F(RegistrySettings, AChangeKeepsOtherSettingsAndNullRemovesOne) {
                            R"({"compatibilityPolicy":"LENIENT"})", R"({"compatibilty":"NONE"})"}) {
     EXPECT_EQ(call(put, "/config/a", body), "42203") << body;
   }
+  EXPECT_EQ(call(put, "/config/a", R"({"compatibility":null,"validateFields":true})"), R"({"validateFields":true})");
 }
 
 TEST_F(RegistrySettings, TheDefaultContextIsTheGlobalScope) {

@@ -100,8 +100,7 @@ result<void> read_signal_settings(capture_options& options) {
       options.signal_table = table;
     } else if (channel == "file") {
       options.signal_path = all.has("signal.file") ? trim(all.text("signal.file")) : "file-signals.txt";
-    } else if (!table.empty() || all.has("signal.file")) {
-      // Settings with neither only get a warning, because earlier releases have accepted them.
+    } else {
       return fatal("signal.enabled.channels: the channel " + channel + " isn't supported. Use source or file");
     }
   }

@@ -96,10 +96,6 @@ bool is_driver_parameter(std::string_view key, const config_definition& declared
 
 setting_review review_settings(const settings& with, const config_definition& declared) {
   setting_review out;
-  for (const std::string& channel : with.list("signal.enabled.channels")) {
-    if (channel == "source" || channel == "file") continue;
-    out.warnings.push_back("signal.enabled.channels: the channel " + channel + " isn't supported, and is ignored");
-  }
   for (const auto& [key, text] : with.all()) {
     if (is_declared(key, declared) || is_driver_parameter(key, declared)) continue;
     const sql::parameter_rule* const rule = setting_rule_for(key);

@@ -109,8 +109,6 @@ api_result<api_reply> put_config(const store& state, const http::request& reques
   value config = state.config(of);
   for (std::size_t i = 0; i < body.map_size(); ++i) {
     const std::string_view name = body.map_key(i).text();
-    // Releases up to 0.5 ignored a null level, so scripts may send one beside another setting.
-    if (name == "compatibility" && body.map_value(i).is_null() && body.map_size() > 1) continue;
     MOLDAU_API_ASSIGN(const value setting, read_setting(name, body.map_value(i)));
     config = with_member(config, name == "compatibility" ? "compatibilityLevel" : name, setting);
   }

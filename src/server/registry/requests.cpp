@@ -85,7 +85,8 @@ api_result<const stored_version*> version_of(const store& state, const http::req
 
 value effective_setting(const store& state, const scope& of, std::string_view name) {
   const value own = state.config(of);
-  // In Confluent's registry a subject's configuration replaces the global one. Release 0.5 let it inherit these two.
+  // As in Confluent's registry, a subject's configuration replaces the global one. These two are inherited, so that an
+  // unrelated setting of a subject doesn't change how its schemas are checked.
   const bool inherits = own.is_null() || (own[name].is_null() && (name == "compatibilityLevel" || name == "normalize"));
   return inherits ? state.config({})[name] : own[name];
 }

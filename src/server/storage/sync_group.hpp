@@ -32,8 +32,6 @@ struct journal_metrics {
   std::unique_ptr<base::counter> missed_writes;
   std::unique_ptr<base::counter> written_bytes;
   std::unique_ptr<base::gauge> size_bytes;
-  /// Always 0. Dashboards of release 0.6 may ask for it.
-  std::unique_ptr<base::counter> bulk_syncs;
 };
 
 /// Group commit for the logs of one directory on one core.

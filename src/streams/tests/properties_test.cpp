@@ -4,7 +4,6 @@
 
 #include <filesystem>
 #include <fstream>
-#include <tuple>
 
 #include "moldau/streams/application.hpp"
 #include "streams/runtime/application/client_settings.hpp"
@@ -129,7 +128,7 @@ TEST(StreamsProperties, SettingsThatCannotBeHonouredAreRefused) {
   }
 }
 
-TEST(StreamsProperties, InvalidValuesThatEarlierReleasesIgnoredGiveAWarningAndTheDefault) {
+TEST(StreamsProperties, AnInvalidValueIsRefusedWithItsPropertysName) {
   const client::properties invalid{{"num.standby.replicas", "-1"},
                                    {"acceptable.recovery.lag", "none"},
                                    {"max.warmup.replicas", "0"},
@@ -144,35 +143,21 @@ TEST(StreamsProperties, InvalidValuesThatEarlierReleasesIgnoredGiveAWarningAndTh
                                    {"compression.type", "brotli"},
                                    {"group.instance.id", ""},
                                    {"max.poll.records", "all"}};
-  client::properties given = invalid;
-  given.insert({{"application.id", "app"}, {"linger.ms", "50"}});
-  const auto read = application_options::from_properties(given);
-  ASSERT_TRUE(read) << read.error().message;
-  const auto fields = [](const application_options& of) {
-    return std::tuple(of.standby_replicas, of.acceptable_recovery_lag, of.warmup_replicas_max,
-                      of.probing_rebalance_interval_ms, of.application_server, of.poll_ms, of.buffered_records_max,
-                      of.purge_interval_ms, of.state_cleanup_delay_ms, of.state_age_max_ms,
-                      of.changelog_extra_retention_ms);
-  };
-  EXPECT_TRUE(fields(*read) == fields({}));
-  EXPECT_EQ(read->client_properties, (client::properties{{"linger.ms", "50"}}));
-  const std::vector<std::string> warnings = settle_clients(*read).value().ignored;
-  EXPECT_EQ(warnings.size(), invalid.size());
   for (const auto& [name, value] : invalid) {
-    EXPECT_THAT(warnings, ::testing::Contains(::testing::StartsWith(name + " (invalid, so the default applies: ")));
+    const auto read = application_options::from_properties({{"application.id", "app"}, {name, value}});
+    ASSERT_FALSE(read) << name;
+    EXPECT_THAT(read.error().message, ::testing::HasSubstr(name));
   }
 }
 
-TEST(StreamsProperties, OfClientPropertiesInConflictOneIsIgnored) {
-  const auto kept = [](client::properties given) {
+TEST(StreamsProperties, ClientPropertiesInConflictAreRefused) {
+  const auto is_accepted = [](client::properties given) {
     given.insert({"application.id", "app"});
-    return application_options::from_properties(given).value().client_properties;
+    return application_options::from_properties(given).has_value();
   };
-  EXPECT_EQ(kept({{"acks", "1"}, {"enable.idempotence", "true"}}),
-            (client::properties{{"enable.idempotence", "true"}}));
-  EXPECT_EQ(kept({{"session.timeout.ms", "1000"}}), client::properties());
-  EXPECT_EQ(kept({{"heartbeat.interval.ms", "60000"}, {"session.timeout.ms", "90000"}, {"linger.ms", "soon"}}),
-            (client::properties{{"heartbeat.interval.ms", "60000"}, {"session.timeout.ms", "90000"}}));
+  EXPECT_FALSE(is_accepted({{"acks", "1"}, {"enable.idempotence", "true"}}));
+  EXPECT_FALSE(is_accepted({{"session.timeout.ms", "1000"}}));
+  EXPECT_TRUE(is_accepted({{"heartbeat.interval.ms", "60000"}, {"session.timeout.ms", "90000"}}));
 }
 
 TEST(StreamsProperties, AreReadFromAFileAsEditorsSaveIt) {

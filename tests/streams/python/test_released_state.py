@@ -26,6 +26,11 @@ class ReleasedState(unittest.TestCase):
         return subprocess.run([self.node.command()[0], "-b", self.node.bootstrap, *words], input=stdin, text=True,
                               check=True, stdout=subprocess.PIPE, timeout=60).stdout
 
+    def erase_commit_metadata(self):
+        subprocess.run([self.node.command()[0], "kafka-consumer-groups", "--bootstrap-server", self.node.bootstrap,
+                        "--group", "app", "--reset-offsets", "--all-topics", "--to-current", "--execute"],
+                       check=True, stdout=subprocess.PIPE, timeout=60)
+
     def visit_again(self, visits):
         """Returns the number of restored records."""
         self.tool("produce", "visits", "--json", stdin=program.records(lambda _: 1, 2000 + visits))
@@ -44,7 +49,7 @@ class ReleasedState(unittest.TestCase):
         self.assertGreater(self.visit_again(3), 0)
 
     def test_keys_in_the_old_form_are_refused_after_a_tool_has_set_the_offsets(self):
-        self.tool("group", "reset", "app", "--to", "+0", "--execute")
+        self.erase_commit_metadata()
         for steps in (lambda grouped: grouped.count("as-written"),
                       lambda grouped: grouped.windowed(ms.tumbling(timedelta(hours=1))).count("windows")):
             flow = ms.Builder()
@@ -59,7 +64,7 @@ class ReleasedState(unittest.TestCase):
             with program.application(self.node, self.folder, program.build()) as app:
                 for store in ("as-written", "rewritten", "typed", "windows"):
                     until_answer(lambda: [row.value for row in app.store(store).range()], [visits] * len(program.USERS))
-            self.tool("group", "reset", "app", "--to", "+0", "--execute")
+            self.erase_commit_metadata()
             self.tool("produce", "visits", "--json", stdin=program.records(lambda _: 1, 2000))
 
     def test_a_count_does_not_continue_a_sum(self):

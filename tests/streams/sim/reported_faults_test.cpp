@@ -271,11 +271,10 @@ TEST_P(ReportedFaults, AnEmptyStateDirIsAcceptedWithAWarning) {
   create({"in", "out"});
   builder flow;
   flow.stream<text, text>("in").to("out");
-  start(a_, flow, options({{"state.dir", ""}, {"max.warmup.replicas", "0"}}));
+  start(a_, flow, options({{"state.dir", ""}}));
   cluster_.write("in", {{"a", "v"}});
   ASSERT_TRUE(commits());
   EXPECT_TRUE(a_.has_warned("state.dir is empty, so the state folder is /app"));
-  EXPECT_TRUE(a_.has_warned("max.warmup.replicas (invalid, so the default applies: must be a number from 1)"));
 }
 
 TEST_P(ReportedFaults, APatternThatMatchesTheDeadLetterTopicIsRefused) {

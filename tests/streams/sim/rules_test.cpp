@@ -213,7 +213,7 @@ TEST_F(StreamsRules, LocalStateIsDiscardedWhenItsChangelogHasBeenReplaced) {
   ASSERT_TRUE(commits());
   EXPECT_EQ(cluster_.close(a_), "");
   cluster_.get(cluster_.admin().delete_topics({"app-s-changelog"}));
-  // As `moldau group reset app --to +0` does.
+  // As Kafka's tools do: the commit has no metadata.
   cluster_.get(cluster_.admin().alter_group_offsets("app", {{{"in", partition_id(0)}, {.offset = offset(1)}}}));
   start(b_, count());
   cluster_.write("in", numbered(0, 3));

@@ -44,13 +44,6 @@ result<std::map<topic_partition, client::committed_offset>> plan_reset_commits(
                                                     "--stream-time and --accept-state-loss don't apply",
                                                     group));
   }
-  // Scripts for release 0.6 erase the metadata this way.
-  if (told.to == "+0" && !has_options) {
-    io::note(
-        "this reopens all closed windows of the Streams application, which sends their final results again; "
-        "--stream-time and --accept-state-loss are more precise");
-    return out;
-  }
   std::string notes(streams.accepts_state_loss ? values::state_loss_note : "");
   if (streams.stream_time) {
     const std::string_view text = *streams.stream_time;

@@ -34,9 +34,9 @@ class GroupResetCommits : public ::testing::Test {
   std::string times_ = "AgAAAAAAAAAAAAAAAAEA";
 };
 
-TEST_F(GroupResetCommits, SkippingKeepsTheTimesOfStreamsAndPlusZeroErasesThem) {
+TEST_F(GroupResetCommits, SkippingAndStayingKeepTheTimesOfStreams) {
   EXPECT_EQ(reset_to("+1", 6), (metadata{{first_, times_}}));
-  EXPECT_EQ(reset_to("+0", 5), (metadata{{first_, ""}}));
+  EXPECT_EQ(reset_to("+0", 5), (metadata{{first_, times_}}));
 }
 
 TEST_F(GroupResetCommits, MovingBackErasesTheTimesOfTheTaskAndThoseBehindIt) {

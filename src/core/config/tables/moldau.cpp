@@ -57,8 +57,6 @@ constexpr definition moldau_table[] = {
     {"moldau.jaas.file", string, none, any, medium, read_only, built,
      "A JAAS file with the section KafkaServer; by default the one that KAFKA_OPTS names in "
      "-Djava.security.auth.login.config."},
-    {"moldau.log.bulk.sync.bytes", int64, "1048576", at_least(0), low, read_only, not_built,
-     "Accepted for configurations of release 0.6; no write waits for a sync of the whole file system."},
     {"moldau.log.checkpoint.bytes", int64, "67108864", at_least(1), low, read_only, built,
      "Bytes of new records after which recovery points are saved, at most once a second; after a crash, about this "
      "much is checked."},

@@ -41,9 +41,7 @@ journal_metrics::journal_metrics(base::metrics& in)
       missed_writes(in.make_counter("moldau_journal_missed_writes_total",
                                     "Small writes to a partition that synced its segment instead of the journal")),
       written_bytes(in.make_counter("moldau_journal_written_bytes_total", "Bytes of the journal's records")),
-      size_bytes(in.make_gauge("moldau_journal_size_bytes", "Disk space of all journals")),
-      bulk_syncs(in.make_counter("moldau_log_bulk_syncs_total",
-                                 "Always 0: no write waits for a sync of a whole file system")) {}
+      size_bytes(in.make_gauge("moldau_journal_size_bytes", "Disk space of all journals")) {}
 
 void sync_group::measure_journal(journal_metrics& into) {
   MOLDAU_ASSERT(journal_metrics_ == nullptr);

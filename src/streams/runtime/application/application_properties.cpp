@@ -1,8 +1,6 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
-#include <algorithm>
-#include <array>
 #include <charconv>
 #include <limits>
 #include <map>
@@ -56,10 +54,6 @@ constexpr std::string_view known_without_effect[] = {
     "group.protocol",
 };
 
-/// An invalid value of these is refused: the default might read aborted records, or write to other partitions.
-constexpr std::array<std::string_view, 3> properties_that_guard_data{"isolation.level", "partitioner",
-                                                                     "partitioner.class"};
-
 /// Takes the properties of Streams out, so that the rest is the clients'.
 class streams_properties {
  public:
@@ -81,15 +75,15 @@ class streams_properties {
 
   template <typename T>
   void take_number(std::string_view name, T& into, std::int64_t least) {
-    if (!take_valid_number(name, into, least)) wrong(name, fmt::format("must be a number from {}", least));
-  }
-
-  /// For a property that earlier releases ignored: an invalid value must not stop their programs.
-  template <typename T>
-  bool take_number_or_warn(std::string_view name, T& into, std::int64_t least) {
-    const bool is_valid = take_valid_number(name, into, least);
-    if (!is_valid) ignore(name, fmt::format("must be a number from {}", least));
-    return is_valid;
+    const auto text = take(name);
+    if (!text) return;
+    std::int64_t value = 0;
+    const char* const end = text->data() + text->size();
+    const auto read = std::from_chars(text->data(), end, value);
+    if (read.ec != std::errc() || read.ptr != end || value < least || !std::in_range<T>(value)) {
+      return wrong(name, fmt::format("must be a number from {}", least));
+    }
+    into = static_cast<T>(value);
   }
 
   /// By the names of Kafka's own handlers. Those that continue use the dead-letter topic, if there is one.
@@ -109,36 +103,17 @@ class streams_properties {
   }
 
   void wrong(std::string_view name, std::string_view why) { mistakes_.push_back(fmt::format("{} {}", name, why)); }
-  void ignore(std::string_view name, std::string_view why) {
-    invalid_.push_back(fmt::format("{} (invalid, so the default applies: {})", name, why));
-  }
-  /// For the warning about properties without effect.
-  [[nodiscard]] const std::vector<std::string>& invalid() const { return invalid_; }
   [[nodiscard]] client::properties& rest() { return rest_; }
   [[nodiscard]] std::vector<std::string>& mistakes() { return mistakes_; }
 
  private:
-  /// True also if the property isn't set.
-  template <typename T>
-  bool take_valid_number(std::string_view name, T& into, std::int64_t least) {
-    const auto text = take(name);
-    if (!text) return true;
-    std::int64_t value = 0;
-    const char* const end = text->data() + text->size();
-    const auto read = std::from_chars(text->data(), end, value);
-    if (read.ec != std::errc() || read.ptr != end || value < least || !std::in_range<T>(value)) return false;
-    into = static_cast<T>(value);
-    return true;
-  }
-
   client::properties rest_;
   std::vector<std::string> mistakes_;
-  std::vector<std::string> invalid_;
 };
 
 /// Also makes the checks that would otherwise fail when the producer and the consumer are created.
-result<void> check_client_properties(const application_options& options) {
-  MOLDAU_TRY_ASSIGN(const client_settings clients, settle_clients(options));
+result<client_settings> check_client_properties(const application_options& options) {
+  MOLDAU_TRY_ASSIGN(client_settings clients, settle_clients(options));
   const client::consumer_options& member = clients.main_consumer;
   if (member.heartbeat_interval_ms >= member.session_timeout_ms) {
     return fail(errc::invalid_argument, "heartbeat.interval.ms must be below session.timeout.ms");
@@ -149,48 +124,14 @@ result<void> check_client_properties(const application_options& options) {
   client::producer_options producer = clients.producer;
   // The program may set the brokers' addresses later.
   producer.client = {.bootstrap_servers = {"localhost:9092"}};
-  return producer.validate();
-}
-
-/// Earlier releases ignored the producer's and the consumers' properties, and refused them only with a prefix.
-bool may_ignore_invalid_value(const std::string& name) {
-  return !is_shared_client_property(name) && std::ranges::count(properties_that_guard_data, name) == 0 &&
-         client::client_options::from_properties({{name, ""}}).has_value();
-}
-
-/// Leaves out such properties if they are invalid, or conflict with others.
-void drop_invalid_client_properties(streams_properties& in, application_options& out) {
-  if (check_client_properties(out)) return;
-  application_options trial = out;
-  std::vector<std::pair<std::string, std::string>> pending;
-  std::erase_if(trial.client_properties, [&](const auto& each) {
-    if (!may_ignore_invalid_value(each.first)) return false;
-    // In a conflict, the setting that prevents duplicates wins.
-    pending.emplace(each.first == "enable.idempotence" ? pending.begin() : pending.end(), each);
-    return true;
-  });
-  if (!check_client_properties(trial)) return;
-  std::map<std::string, std::string> reasons;
-  const auto try_to_add = [&](const auto& property) {
-    trial.client_properties.insert(property);
-    const result<void> checked = check_client_properties(trial);
-    if (checked) return true;
-    trial.client_properties.erase(property.first);
-    reasons[property.first] = checked.error().message;
-    return false;
-  };
-  // One may be valid only together with a later one.
-  while (std::erase_if(pending, try_to_add) > 0) {
-  }
-  for (const auto& [name, value] : pending) in.ignore(name, reasons.at(name));
-  out.client_properties = std::move(trial.client_properties);
+  MOLDAU_TRY(producer.validate());
+  return clients;
 }
 
 /// Properties that all clients share become fields, which the program may still change. The others stay properties.
 void read_client_properties(streams_properties& in, application_options& out) {
   out.client_properties = in.rest();
-  drop_invalid_client_properties(in, out);
-  const result<client_settings> checked = settle_clients(out);
+  const result<client_settings> checked = check_client_properties(out);
   if (!checked) return in.mistakes().push_back(checked.error().message);
   if (checked->main_consumer.offset_reset != client::offset_reset::by_duration) {
     out.offset_reset = checked->main_consumer.offset_reset;
@@ -223,26 +164,25 @@ result<application_options> application_options::from_properties(const client::p
   in.take_number("replication.factor", out.replication_factor, -1);
   in.take_number("max.task.idle.ms", out.task_idle_max_ms, -1);
   in.take_number("task.timeout.ms", out.task_timeout_ms, 0);
-  in.take_number_or_warn("poll.ms", out.poll_ms, 0);
-  in.take_number_or_warn("repartition.purge.interval.ms", out.purge_interval_ms, 0);
-  in.take_number_or_warn("state.cleanup.delay.ms", out.state_cleanup_delay_ms, 0);
-  in.take_number_or_warn("state.cleanup.dir.max.age.ms", out.state_age_max_ms, -1);
+  in.take_number("poll.ms", out.poll_ms, 0);
+  in.take_number("repartition.purge.interval.ms", out.purge_interval_ms, 0);
+  in.take_number("state.cleanup.delay.ms", out.state_cleanup_delay_ms, 0);
+  in.take_number("state.cleanup.dir.max.age.ms", out.state_age_max_ms, -1);
   in.take_number("state.memory.max.bytes", out.state_memory_bytes, std::int64_t{8} << 20U);
-  in.take_number_or_warn("windowstore.changelog.additional.retention.ms", out.changelog_extra_retention_ms, 0);
-  in.take_number_or_warn("num.standby.replicas", out.standby_replicas, 0);
-  in.take_number_or_warn("acceptable.recovery.lag", out.acceptable_recovery_lag, 0);
-  in.take_number_or_warn("max.warmup.replicas", out.warmup_replicas_max, 1);
-  in.take_number_or_warn("probing.rebalance.interval.ms", out.probing_rebalance_interval_ms, 60'000);
+  in.take_number("windowstore.changelog.additional.retention.ms", out.changelog_extra_retention_ms, 0);
+  in.take_number("num.standby.replicas", out.standby_replicas, 0);
+  in.take_number("acceptable.recovery.lag", out.acceptable_recovery_lag, 0);
+  in.take_number("max.warmup.replicas", out.warmup_replicas_max, 1);
+  in.take_number("probing.rebalance.interval.ms", out.probing_rebalance_interval_ms, 60'000);
   if (auto server = in.take("application.server"); server && !server->empty()) {
     if (is_host_and_port(*server)) {
       out.application_server = *std::move(server);
     } else {
-      in.ignore("application.server", "must be host:port, with a port from 1 to 65535");
+      in.wrong("application.server", "must be host:port, with a port from 1 to 65535");
     }
   }
-  if (in.rest().contains("buffered.records.per.partition") &&
-      !in.take_number_or_warn("buffered.records.per.partition", out.buffered_records_max.emplace(), 0)) {
-    out.buffered_records_max.reset();
+  if (in.rest().contains("buffered.records.per.partition")) {
+    in.take_number("buffered.records.per.partition", out.buffered_records_max.emplace(), 0);
   }
   if (const auto extractor = in.take("default.timestamp.extractor");
       extractor && !extractor->ends_with("FailOnInvalidTimestamp")) {
@@ -264,8 +204,8 @@ result<application_options> application_options::from_properties(const client::p
     in.wrong("processing.guarantee", "must be at_least_once or exactly_once_v2");
   }
   // The later name wins, as in Kafka Streams.
-  in.take_number_or_warn("cache.max.bytes.buffering", out.record_cache_bytes, 0);
-  in.take_number_or_warn("statestore.cache.max.bytes", out.record_cache_bytes, 0);
+  in.take_number("cache.max.bytes.buffering", out.record_cache_bytes, 0);
+  in.take_number("statestore.cache.max.bytes", out.record_cache_bytes, 0);
   std::vector<std::string> ignored;
   for (const std::string_view name : known_without_effect) {
     if (in.take(name)) ignored.emplace_back(name);
@@ -287,7 +227,6 @@ result<application_options> application_options::from_properties(const client::p
   if (!in.mistakes().empty()) {
     return fail(errc::invalid_argument, fmt::format("{}", fmt::join(in.mistakes(), "\n")));
   }
-  ignored.insert(ignored.end(), in.invalid().begin(), in.invalid().end());
   out.client.ignored_properties.insert(out.client.ignored_properties.end(), ignored.begin(), ignored.end());
   return out;
 }
