@@ -22,8 +22,6 @@ sentences describe_missing_traffic(const operations::cluster_traffic& traffic) {
   sentences out;
   for (const auto& [id, reason] : traffic.silent)
     out.push_back(fmt::format("The clients of broker {} are unknown: {}", id.value(), reason));
-  for (const broker_id id : traffic.without_users)
-    out.push_back(fmt::format("The users of broker {} are unknown, because it runs an older moldau.", id.value()));
   for (const auto& [id, omitted] : traffic.omitted_clients)
     out.push_back(fmt::format("The {} least busy clients of broker {} are left out.", omitted, id.value()));
   return out;

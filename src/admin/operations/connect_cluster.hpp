@@ -34,7 +34,7 @@ class connect_cluster {
   [[nodiscard]] result<json> list_plugins();
   [[nodiscard]] result<json> describe_plugin(const std::string& class_name);
 
-  /// Whether each of these values equals the stored one. Errors: `not_found` for a worker of moldau 0.7 or earlier.
+  /// Whether each of these values equals the stored one. Errors: `not_found` for a worker of Apache Kafka.
   [[nodiscard]] result<std::map<std::string, bool>> compare(const std::string& name, const connector_config& values);
   [[nodiscard]] result<json> validate(const std::string& name, connector_config config);
   [[nodiscard]] result<void> create(const std::string& name, connector_config config);

@@ -11,7 +11,7 @@
 namespace moldau::operations {
 
 /// The recent rebalances by group: of `group`, or else of all that these brokers coordinate and the user may describe.
-/// Apache Kafka, moldau 0.7 and a silent broker report none. Blocks for at most a few seconds.
+/// Apache Kafka and a silent broker report none. Blocks for at most a few seconds.
 [[nodiscard]] std::map<std::string, wire::rebalance_report> read_rebalances(client::admin& admin,
                                                                             const std::set<broker_id>& coordinators,
                                                                             const std::string& group = {});

@@ -16,11 +16,7 @@ cluster_traffic read_traffic(client::admin& admin, const std::vector<broker_id>&
       out.silent[id] = found.error().message;
       continue;
     }
-    if (found->users) {
-      for (const auto& [name, traffic] : *found->users) out.users[name].add(traffic);
-    } else {
-      out.without_users.push_back(id);
-    }
+    for (const auto& [name, traffic] : found->users) out.users[name].add(traffic);
     if (found->omitted_clients > 0) out.omitted_clients[id] = found->omitted_clients;
     for (const auto& [who, traffic] : found->clients) {
       out.clients[who].traffic.add(traffic);

@@ -22,8 +22,6 @@ struct cluster_traffic {
   std::map<wire::client_identity, client_total> clients = {};
   /// The brokers that gave no report, such as Apache Kafka's, with the reason.
   std::map<broker_id, std::string> silent = {};
-  /// Release 0.7 reports clients, but no users.
-  std::vector<broker_id> without_users = {};
   /// The number of each broker's least busy clients that it left out.
   std::map<broker_id, std::int64_t> omitted_clients = {};
 };

@@ -3,7 +3,7 @@
 #include <string_view>
 
 /// `moldau group reset` appends these words to the metadata of a Streams application's commits. The application acts on
-/// them when it starts, and its next commit removes them. Release 0.6 takes such metadata for erased.
+/// them when it starts, and its next commit removes them.
 namespace moldau::values {
 
 /// A time in ms follows. Later times of the commit go back to it.

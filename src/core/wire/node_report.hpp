@@ -159,8 +159,8 @@ struct node_report {
   std::map<client_identity, client_traffic> clients;
   /// The least busy clients are left out of a long list.
   std::int64_t omitted_clients = 0;
-  /// By the user's name. Nothing from release 0.7 and earlier.
-  std::optional<std::map<std::string, user_traffic>> users;
+  /// By the user's name.
+  std::map<std::string, user_traffic> users;
   /// By group.
   std::map<std::string, rebalance_report> rebalances;
 
@@ -176,7 +176,7 @@ struct node_report {
                 std::to_string(traffic.connections), std::to_string(traffic.throttled_ms_per_second)}));
     }
     std::vector<std::string> user_rows;
-    for (const auto& [name, one] : users.value_or(std::map<std::string, user_traffic>())) {
+    for (const auto& [name, one] : users) {
       user_rows.push_back(
           join({name, std::to_string(one.written_bytes_per_second), std::to_string(one.read_bytes_per_second),
                 std::to_string(one.requests_per_minute), std::to_string(one.throttled_ms_per_second),
@@ -205,12 +205,10 @@ struct node_report {
       out.clients[who] = {take_number(row), take_number(row), take_number(row), take_number(row)};
     }
     out.omitted_clients = take_number(list);
-    if (list.empty()) return out;
-    auto& users = out.users.emplace();
     for (std::string_view rest = take(list); !rest.empty();) {
       std::string_view row = take(rest);
       const std::string name = take_text(row);
-      users[name] = {take_number(row), take_number(row), take_number(row), take_number(row), take_number(row)};
+      out.users[name] = {take_number(row), take_number(row), take_number(row), take_number(row), take_number(row)};
     }
     for (std::string_view rest = take(list); !rest.empty();) {
       const std::string group = take_text(rest);

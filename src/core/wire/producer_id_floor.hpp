@@ -5,7 +5,7 @@
 namespace moldau::wire {
 
 /// The tagged field of AllocateProducerIds with the lowest id that the block may have, as 8 bytes. Controllers of
-/// Apache Kafka, and those of moldau 0.5 and earlier, ignore it.
+/// Apache Kafka ignore it.
 inline constexpr std::uint32_t producer_id_floor_tag = 0x6d6f6c;
 
 }  // namespace moldau::wire

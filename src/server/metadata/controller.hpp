@@ -251,7 +251,7 @@ class controller {
     std::int64_t metadata_offset = -1;
     /// Its last heartbeat is recent, and nothing has suggested since that its process is gone.
     bool responsive = false;
-    /// Apache Kafka's brokers and older moldau brokers send none.
+    /// Apache Kafka's brokers send none.
     bool sends_reports = false;
     /// It has registered with directories that predate its last run; kept for a retry of that request.
     bool is_stale_copy = false;

@@ -17,7 +17,7 @@ struct replica_standing {
   bool last_leader = false;
   /// Its broker runs and could lead now.
   bool present = false;
-  /// Nothing if it is absent, or its broker sends no reports (Apache Kafka, or an older moldau).
+  /// Nothing if it is absent, or its broker sends no reports (Apache Kafka).
   std::optional<replica_report> report;
   std::int64_t present_since_ms = 0;
 };

@@ -43,8 +43,7 @@ TEST(GroupFormat, SubscriptionsAndAssignmentsArriveUnchanged) {
   EXPECT_TRUE(decode_assignment_info(encode_assignment_info(full_assignment())).value() == full_assignment());
 }
 
-/// Releases without standbys decode Kafka's version 11 and look no further.
-TEST(GroupFormat, ALegacyLeaderSeesRunningTasksAndTheStateOfStandbys) {
+TEST(GroupFormat, ASubscriptionBeginsAsThatOfKafkaStreams) {
   const shared_bytes sent = encode_subscription_info(full_subscription());
   wire::reader in(sent);
   const subscription_info_data said = subscription_info_data::decode(in, 11).value();
@@ -54,7 +53,7 @@ TEST(GroupFormat, ALegacyLeaderSeesRunningTasksAndTheStateOfStandbys) {
   EXPECT_EQ(said.task_offset_sums[1].offset_sum, 17);
 }
 
-TEST(GroupFormat, ALegacySubscriptionHasNoSettings) {
+TEST(GroupFormat, ASubscriptionOfKafkaStreamsHasNoSettings) {
   subscription_info_data said{.version = 11, .latest_supported_version = 11, .process_id = some_process};
   said.task_offset_sums.push_back({.partition = partition_id(1), .offset_sum = -2, .named_topology = std::nullopt});
   std::vector<std::byte> sent(said.encoded_size(11));
@@ -65,38 +64,24 @@ TEST(GroupFormat, ALegacySubscriptionHasNoSettings) {
   EXPECT_THAT(info.current, ::testing::ElementsAre(task_id{0, 1}));
 }
 
-TEST(GroupFormat, TheFirstExtensionHasNoOutlines) {
+TEST(GroupFormat, AStoredAssignmentOfVersionOneHasNoOutlines) {
   // Version 1, balanced, no follow-up, no settings, and four empty lists.
   const std::string assignment("\2\2\0\0\0\0\0\0", 8);
   EXPECT_TRUE(decode_assignment_info(as_bytes(assignment)).value() == assignment_info());
-  // Version 1, no standbys, and two empty lists.
-  const shared_bytes kafka_part = encode_subscription_info({.process_id = some_process});
-  const std::string subscription = std::string(as_text(kafka_part)) + std::string("\2\0\0\0", 4);
-  EXPECT_TRUE(decode_subscription_info(as_bytes(subscription)).value() ==
-              (subscription_info{.process_id = some_process, .settings = member_settings()}));
 }
 
-TEST(GroupAssignment, AMemberOfAnEarlierReleaseGetsTasksOnlyIfItReadsTheLeadersTopics) {
+TEST(GroupAssignment, AMemberThatNamesNoTopologyGetsNoTasks) {
   builder flow;
-  flow.stream<std::string, std::string>(std::vector<std::string>{"a", "b"}).to("out");
-  const application_plan plan = plan_application(flow.graph(), "app", {{"a", 4}, {"b", 4}}).value();
-  const auto partitions_of_member = [&](std::vector<std::string> topics, std::optional<member_settings> settings) {
-    const subscription_info leader{.settings = member_settings(), .outline = outline_of(plan)};
-    const subscription_info earlier{.process_id = some_process, .settings = std::move(settings)};
-    const client::group_subscriptions members{
-        {"leader", {.topics = {"a", "b"}, .user_data = encode_subscription_info(leader)}},
-        {"earlier", {.topics = std::move(topics), .user_data = encode_subscription_info(earlier)}}};
-    const auto four = client::assignable_topic::of(4);
-    return assign_group(plan, {.application_id = "app"}, {{"a", four}, {"b", four}, {"c", four}}, members)
-        .value()
-        .at("earlier")
-        .partitions.size();
-  };
-  for (const auto& settings : {std::optional<member_settings>(), std::optional(member_settings())}) {
-    EXPECT_EQ(partitions_of_member({"a", "b"}, settings), 4);
-    EXPECT_EQ(partitions_of_member({"a"}, settings), 0);
-    EXPECT_EQ(partitions_of_member({"a", "b", "c"}, settings), 0);
-  }
+  flow.stream<std::string, std::string>("a").to("out");
+  const application_plan plan = plan_application(flow.graph(), "app", {{"a", 4}}).value();
+  const subscription_info leader{.settings = member_settings(), .outline = outline_of(plan)};
+  const client::group_subscriptions members{
+      {"leader", {.topics = {"a"}, .user_data = encode_subscription_info(leader)}},
+      {"other", {.topics = {"a"}, .user_data = encode_subscription_info({.process_id = some_process})}}};
+  const auto given =
+      assign_group(plan, {.application_id = "app"}, {{"a", client::assignable_topic::of(4)}}, members).value();
+  EXPECT_EQ(given.at("leader").partitions.size(), 4);
+  EXPECT_TRUE(given.at("other").partitions.empty());
 }
 
 TEST(GroupFormat, AnAssignmentMayHaveMoreFieldsButNotFewer) {

@@ -77,17 +77,6 @@ TEST(Spread, StateFarBeyondTheChangelogsEndDoesNotCountAsCaughtUp) {
   EXPECT_EQ(spread_tasks(request).threads.at("a").active, tasks(2));
 }
 
-TEST(Spread, ALegacyInstanceGetsNoCopiesAndNoLargeTaskOfANewerOne) {
-  spread_request request = scale_out(2);
-  request.standby_replicas = 1;
-  request.processes[process(2)].is_legacy = true;
-  const task_spread given = spread_tasks(request);
-  EXPECT_EQ(given.threads.at("b"), thread_share());
-  EXPECT_TRUE(given.is_balanced);
-  request.processes[process(1)].is_legacy = true;
-  EXPECT_EQ(spread_tasks(request).threads.at("a").active, tasks(1));
-}
-
 /// A group that does what its assignments say, while instances come and go and copies catch up at random.
 class model_group {
  public:

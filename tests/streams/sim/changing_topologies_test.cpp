@@ -65,8 +65,8 @@ builder repartitioning(const text& name) {
   return flow;
 }
 
-/// The leader of an earlier release, whose topology reads "in" alone. It gives every partition to the instance.
-class earlier_leader final : public client::assignor {
+/// A leader that reads "in" alone, and sends no user data. It gives every partition to the instance.
+class foreign_leader final : public client::assignor {
  public:
   [[nodiscard]] std::string_view name() const override { return "stream"; }
   [[nodiscard]] client::rebalance_protocol protocol() const override { return client::rebalance_protocol::cooperative; }
@@ -169,9 +169,9 @@ TEST_P(ChangingTopologies, VersionsShareTheSubTopologiesThatTheyHaveInCommon) {
   for (const task_metrics& task : b_.app().metrics().tasks) EXPECT_THAT(task.id, ::testing::StartsWith("0_"));
 }
 
-TEST_P(ChangingTopologies, ATaskThatAnEarlierReleaseAssignsInPartIsNotOpened) {
-  const auto leader = std::make_shared<earlier_leader>();
-  moldau::testing::sim::host& host = world_.add_host("earlier");
+TEST_P(ChangingTopologies, ATaskFromALeaderThatNamesNoTopologyIsNotOpened) {
+  const auto leader = std::make_shared<foreign_leader>();
+  moldau::testing::sim::host& host = world_.add_host("foreign");
   client::consumer_options options{
       .client = {.bootstrap_servers = cluster_.brokers().addresses(), .world = moldau::world(host.core())}};
   options.group_id = "app";
@@ -187,7 +187,7 @@ TEST_P(ChangingTopologies, ATaskThatAnEarlierReleaseAssignsInPartIsNotOpened) {
   EXPECT_TRUE(polls_until([&] { return leader->has_led; }));
   write("in", "v");
   start(b_, joining());
-  EXPECT_TRUE(polls_until([&] { return b_.has_warned("waits: it also reads table-0"); }));
+  EXPECT_TRUE(polls_until([&] { return b_.has_warned("waits: the group's leader runs another topology"); }));
   cluster_.live(3s);
   EXPECT_EQ(cluster_.committed("in"), 0);
   cluster_.get(member.close());

@@ -88,10 +88,6 @@ int cluster_clients(const context& in, const cluster_arguments& told) {
   }
   json shown = json::array();
   if (told.by_user) {
-    for (const broker_id id : traffic.without_users) {
-      io::note(fmt::format("the users of broker {} are unknown, because it runs an older moldau", id.value()));
-      unknown.push_back(id.value());
-    }
     show_user_traffic(in, traffic.users, shown);
   } else {
     for (const auto& [id, count] : traffic.omitted_clients)

@@ -17,7 +17,6 @@ using wire::protocol::alter_share_group_offsets_response;
 rt::task<result<alter_share_group_offsets_response>> reset_share_group(
     shard& at, request& what, const alter_share_group_offsets_request& message) {
   MOLDAU_CO_TRY(check_share_group(at, what, privileges::read_group, message.group_id));
-  MOLDAU_CO_TRY(co_await at.shares().check_brokers());
   alter_share_group_offsets_response out;
   std::map<topic_id_partition, offset> starts;
   for (const auto& topic : message.topics) {

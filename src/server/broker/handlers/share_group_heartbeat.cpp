@@ -33,7 +33,6 @@ rt::task<result<coord::consumer_heartbeat_result>> send_share_heartbeat(shard& a
   if (message.subscribed_topic_names && !std::ranges::all_of(*message.subscribed_topic_names, may_describe)) {
     co_return std::unexpected(authorization_error(what, privileges::describe_topic));
   }
-  if (message.member_epoch == 0) MOLDAU_CO_TRY(co_await at.shares().check_brokers());
   const coord::caller from{what.api_version, what.client_id, what.peer->host};
   MOLDAU_CO_TRY_ASSIGN(auto done, co_await ask_group<coord::share_heartbeat_result>(
                                       at, message.group_id, [&](auto& coordinator, coord::instant now, auto reply) {

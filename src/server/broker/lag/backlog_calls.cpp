@@ -64,7 +64,7 @@ void take_backlogs(const listed_offset& from, offset log_start, const std::vecto
   const bool has_tag = tag != from.unknown_tags.end() && tag->data.size() == 2 * backlog_number_bytes * queries.size();
   for (std::size_t i = 0; i < queries.size(); ++i) {
     const offset first = std::max(queries[i]->from, log_start);
-    // Apache Kafka and earlier releases tell only the partition's end.
+    // Apache Kafka tells only the partition's end.
     backlog found = has_tag ? backlog{.records = backlog_number_at(tag->data, 2 * i),
                                       .oldest_ms = backlog_number_at(tag->data, (2 * i) + 1)}
                             : backlog{.records = std::max<std::int64_t>(from.offset - first, 0)};

@@ -128,7 +128,7 @@ rt::task<result<void>> broker_membership::send_registration(const wire::protocol
                            "in after broker.session.timeout.ms",
                            node_.id().value());
     } else if (code != errc::not_controller && code != errc::kafka_storage_error) {
-      // Both codes mean that another controller takes over. Those before release 0.7 send the second as they stop.
+      // Both codes mean that another controller takes over: the second comes from one whose metadata log has failed.
       is_final = true;
     }
     if (is_final) co_return fail(code, std::move(why));

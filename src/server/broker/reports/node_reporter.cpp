@@ -100,7 +100,6 @@ std::int64_t throttled_ms_per_second(const peer_info& peer, rt::time_point now) 
 }
 
 rt::task<void> add_connected_clients(shard& at, wire::node_report& out) {
-  auto& users = out.users.emplace();
   for (unsigned core = 0; core < at.world().core_count(); ++core) {
     co_await at.world().call_on(core, [&]() -> rt::task<void> {
       const rt::time_point now = at.on_core(core).world().now();
@@ -113,7 +112,7 @@ rt::task<void> add_connected_clients(shard& at, wire::node_report& out) {
             {one.produced().per_second(now), one.fetched().per_second(now), 1, throttled_ms_per_second(peer, now)});
         paused[peer.user.get()] += throttled_ms_per_second(peer, now);
       });
-      add_user_traffic(at.on_core(core), paused, users);
+      add_user_traffic(at.on_core(core), paused, out.users);
       co_return;
     });
   }

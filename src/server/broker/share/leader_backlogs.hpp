@@ -17,7 +17,7 @@ class shard;
 struct share_backlog_query {
   /// The group must have a start offset in the partition.
   coord::share_key key;
-  /// Empty if the leader is away, can't load the state, or is Apache Kafka or an earlier release.
+  /// Empty if the leader is away, can't load the state, or is Apache Kafka.
   std::optional<wire::share_backlog> found = {};
   bool has_leader_responded = false;
 };

@@ -4,8 +4,6 @@
 
 #include <algorithm>
 
-#include "core/wire/protocol/read_share_group_state_summary_request.hpp"
-#include "core/wire/protocol/read_share_group_state_summary_response.hpp"
 #include "server/broker/node_services.hpp"
 #include "server/broker/shard.hpp"
 #include "server/broker/share/share_partition.hpp"
@@ -166,28 +164,6 @@ void share_service::connection_closed(const peer_info& peer) {
   const auto gone = opened_.extract(&peer);
   if (gone.empty()) return;
   for (const auto& [key, id] : gone.mapped()) spawn(close_session(key, id));
-}
-
-rt::task<result<void>> share_service::check_brokers() {
-  // Earlier releases announce the feature share.version without serving it, so each broker is asked.
-  constexpr std::int64_t timeout_ms = 2'000;
-  const auto image = shard_.view().image;
-  for (const auto& [id, broker] : *image->brokers) {
-    const auto known = capable_brokers_.find(id);
-    if (id == shard_.owner().id() || broker->fenced ||
-        (known != capable_brokers_.end() && known->second == broker->epoch))
-      continue;
-    const wire::protocol::read_share_group_state_summary_request empty;
-    const auto response = co_await link().ask<wire::protocol::read_share_group_state_summary_response>(
-        id, empty, {.timeout_ms = timeout_ms});
-    if (response) {
-      capable_brokers_[id] = broker->epoch;
-    } else if (response.error().code == errc::unsupported_version) {
-      co_return fail(errc::unsupported_version,
-                     fmt::format("Share groups are off until broker {} is upgraded.", id.value()));
-    }
-  }
-  co_return result<void>{};
 }
 
 void share_service::on_publish() {

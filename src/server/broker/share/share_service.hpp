@@ -62,9 +62,6 @@ class share_service final : public host_of<coord::share_state_coordinator> {
   [[nodiscard]] rt::task<void> close_session(share_session_key key, std::uint64_t id);
   void connection_closed(const peer_info& peer);
 
-  /// Errors: `unsupported_version` while a running broker's release has no share groups.
-  [[nodiscard]] rt::task<result<void>> check_brokers();
-
   /// The shard has a new view of the cluster.
   void on_publish();
   /// Returns when none of the service's tasks runs.
@@ -83,8 +80,6 @@ class share_service final : public host_of<coord::share_state_coordinator> {
   share_sessions sessions_;
   /// The sessions that each of this core's connections has opened, with their ids. It is only ever searched.
   std::map<const peer_info*, std::map<share_session_key, std::uint64_t>> opened_;
-  /// The registrations of the brokers that are known to have share groups.
-  std::map<broker_id, std::int64_t> capable_brokers_;
   std::unique_ptr<broker_link> link_;
   std::unique_ptr<broker_link> lag_link_;
   rt::gate tasks_;

@@ -79,7 +79,7 @@ std::uint32_t waiting_records_key() {
   return operator_key(" waiting records");
 }
 
-/// In place of a `batch_steps_number`.
+/// Commits of release 0.8 have this in place of a `batch_steps_number` while only sorted records wait.
 constexpr std::uint32_t sorted_records_number = 0;
 
 /// Its number tells how many stores have a `sorted_store_key`.
@@ -352,10 +352,6 @@ void copy_sorted_stores(const topology_parts& parts, const store_formats& commit
   for (const auto& [name, store] : parts.stores) {
     if (committed.contains(sorted_store_key(name))) to_commit[sorted_store_key(name)] = 0;
   }
-}
-
-void guard_sorted_records(store_formats& to_commit) {
-  if (to_commit.contains(sorted_stores_key())) to_commit.try_emplace(waiting_records_key(), sorted_records_number);
 }
 
 void note_changelog_end(std::string_view store, std::int64_t end, store_formats& to_commit) {

@@ -46,8 +46,6 @@ namespace moldau::streams {
 [[nodiscard]] bool note_sorted_stores(const std::map<std::string_view, bool>& has_records, store_formats& to_commit);
 /// Takes such notes over from a commit, so that their end counts as a change.
 void copy_sorted_stores(const topology_parts& parts, const store_formats& committed, store_formats& to_commit);
-/// Makes release 0.7 refuse a commit with such records, which it would never process.
-void guard_sorted_records(store_formats& to_commit);
 
 /// Notes that the store's committed rows reach up to this offset of its changelog.
 void note_changelog_end(std::string_view store, std::int64_t end, store_formats& to_commit);

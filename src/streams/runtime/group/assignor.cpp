@@ -82,17 +82,8 @@ void task_assignor::take_info(const assignment_info& info, thread_assignment& in
   // The leader may not have known that this member reads a pattern's latest topics.
   into.is_outdated = info.settings != settings_ || (into.number == 1 && !plan_.patterns.empty());
   into.partitions = info.partitions;
-  into.leader_compares_topologies = !info.leader_outline.empty();
-  if (into.leader_compares_topologies) {
-    into.is_outdated |= info.member_outline != outline_;
-    into.difference = describe_difference(plan_, info.leader_outline);
-    for (std::size_t i = 0; i < outline_.size(); ++i) {
-      if (!have_in_common(outline_, info.leader_outline, i)) into.unshared.insert(static_cast<std::int32_t>(i));
-    }
-  } else {
-    // This member's predecessor may have been that leader.
-    into.is_outdated |= into.number == 1;
-  }
+  into.is_outdated |= info.member_outline != outline_;
+  into.difference = describe_difference(plan_, info.leader_outline);
   for (const auto& [task, role] : info.copies) {
     // The leader may run another topology.
     if (plan_.has_changelogs(task) && !into.unshared.contains(task.subtopology)) into.copies[task].role = role;
@@ -120,14 +111,19 @@ void task_assignor::on_assignment(const client::member_assignment& assigned, con
     }
   }
   std::shared_ptr<const group_layout> layout;
-  if (!assigned.user_data || assigned.user_data->empty()) {
-    // A legacy leader made it, which may since have restarted with this release without a rebalance.
+  result<assignment_info> info = assignment_info();
+  if (assigned.user_data && !assigned.user_data->empty()) info = decode_assignment_info(*assigned.user_data);
+  for (std::size_t i = 0; info && i < outline_.size(); ++i) {
+    if (!have_in_common(outline_, info->leader_outline, i)) next.unshared.insert(static_cast<std::int32_t>(i));
+  }
+  if (!info) {
+    next.failure = error{info.error().code, "the group's assignment can't be read: " + info.error().message};
+  } else if (info->leader_outline.empty()) {
+    // A static member gets the assignment that the coordinator has stored for its predecessor, of whatever release.
     next.is_outdated = next.number == 1;
-  } else if (const result<assignment_info> info = decode_assignment_info(*assigned.user_data)) {
+  } else {
     take_info(*info, next);
     layout = layout_from(*info, state_->process(), next.unshared);
-  } else {
-    next.failure = error{info.error().code, "the group's assignment can't be read: " + info.error().message};
   }
   state_->set_layout(std::move(layout));
   latest_ = std::move(next);

@@ -38,10 +38,8 @@ struct thread_assignment {
   bool needs_follow_up = false;
   /// It may have been made for an earlier run of this static member, with another release, topology or settings.
   bool is_outdated = false;
-  /// The leader's input topics and their numbers of partitions; empty from a leader without standbys.
+  /// The leader's input topics and their numbers of partitions.
   std::map<std::string, std::int32_t> partitions = {};
-  /// False for a leader of an earlier release, which may assign a task in part.
-  bool leader_compares_topologies = false;
   /// This member's sub-topologies that the leader's topology doesn't have, and the first difference in words.
   std::set<std::int32_t> unshared = {};
   std::optional<std::string> difference = {};

@@ -20,7 +20,6 @@ namespace {
 void merge_subscription(const subscription_info& info, spread_process& into) {
   for (const auto& [task, sum] : info.stored) into.stored[task] = std::max(into.stored[task], sum);
   into.current.insert(info.current.begin(), info.current.end());
-  into.is_legacy |= !info.settings;
 }
 
 class group_assigner {
@@ -34,8 +33,6 @@ class group_assigner {
     member& added = members_[id];
     MOLDAU_TRY_ASSIGN(added.info, decode_subscription_info(*subscription.user_data));
     added.topics.insert(subscription.topics.begin(), subscription.topics.end());
-    // Earlier releases send only their topics.
-    added.outline = added.info.outline.empty() && has_same_inputs(added) ? shared_.leader_outline : added.info.outline;
     std::string& server = servers_[added.info.process_id];
     if (added.info.settings) server = added.info.settings->application_server;
     for (const topic_partition& partition : subscription.owned) {
@@ -94,21 +91,14 @@ class group_assigner {
   struct member {
     subscription_info info;
     std::set<std::string_view> topics;
-    /// Empty if it can run nothing.
-    topology_outline outline;
     std::set<task_id> owned;
     /// Its new assignment.
     std::vector<topic_partition> partitions;
     std::map<task_id, copy_role> copies;
   };
 
-  [[nodiscard]] bool has_same_inputs(const member& of) const {
-    return std::ranges::all_of(plan_.inputs, [&](const auto& each) { return of.topics.contains(each.first); }) &&
-           std::ranges::all_of(of.topics, [&](std::string_view topic) { return plan_.input_of(topic).has_value(); });
-  }
-
   [[nodiscard]] bool can_run(const member& of, std::size_t subtopology) const {
-    return have_in_common(shared_.leader_outline, of.outline, subtopology);
+    return have_in_common(shared_.leader_outline, of.info.outline, subtopology);
   }
 
   [[nodiscard]] spread_request request_for(const std::vector<std::string>& ids,

@@ -136,7 +136,7 @@ result<subscription_info> decode_subscription_info(bytes_view from) {
   }
   if (kafka_part.remaining() == 0) return out;
   info_reader in(kafka_part.rest());
-  const std::int64_t version = in.number();
+  in.number();  // The version.
   out.settings = member_settings{.application_server = std::string(as_text(said.user_end_point)),
                                  .standby_replicas = in.small_number()};
   for (std::size_t left = in.count(); left > 0; --left) {
@@ -148,7 +148,7 @@ result<subscription_info> decode_subscription_info(bytes_view from) {
     copy.role = in.enumerator(copy_role::incoming);
     copy.progress = in.enumerator(copy_progress::caught_up);
   }
-  if (version >= 2) out.outline = in.outline();
+  out.outline = in.outline();
   MOLDAU_TRY(in.status());
   return out;
 }

@@ -16,8 +16,7 @@
 
 /// The user data of the group's subscriptions and assignments.
 ///
-/// A subscription is Kafka Streams' version 11, followed by an extension that releases without standbys neither write
-/// nor read. They send no user data with an assignment, and ignore any. Later versions may only append fields.
+/// A subscription is Kafka Streams' version 11, followed by an extension. Later versions may only append fields.
 namespace moldau::streams {
 
 /// The options of a member that shape its assignment.
@@ -39,7 +38,7 @@ struct subscription_info {
   std::map<task_id, held_copy> copies = {};
   /// Nothing in a subscription without the extension.
   std::optional<member_settings> settings = {};
-  /// Empty from earlier releases.
+  /// A member without one gets no tasks.
   topology_outline outline = {};
 
   friend bool operator==(const subscription_info&, const subscription_info&) = default;
@@ -70,7 +69,7 @@ struct assignment_info {
   std::vector<instance> instances = {};
   std::map<task_id, replicas> tasks = {};
   std::map<std::string, std::int32_t> partitions = {};
-  /// The leader's, and the member's as it sent it. Both are empty from a leader of an earlier release.
+  /// The leader's, and the member's as it sent it. Both are empty in version 1, which a coordinator may have stored.
   topology_outline leader_outline = {};
   topology_outline member_outline = {};
 

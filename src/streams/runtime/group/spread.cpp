@@ -119,13 +119,10 @@ class task_spreader {
       end = std::max(end, task.stakes[i].offset_sum);
     }
     if (runner) end = task.stakes[*runner].offset_sum;
-    const bool is_end_known = !runner || !processes_[*runner]->is_legacy;
     for (std::size_t i = 0; i < processes_.size(); ++i) {
       task_stake& stake = task.stakes[i];
-      // State far beyond the end belongs to a changelog that has been replaced. Legacy instances hand tasks to each
-      // other without a warm-up, as they always did.
-      const bool is_near =
-          is_end_known ? std::abs(end - stake.offset_sum) <= request_.acceptable_lag : processes_[i]->is_legacy;
+      // State far beyond the end belongs to a changelog that has been replaced.
+      const bool is_near = std::abs(end - stake.offset_sum) <= request_.acceptable_lag;
       const bool has_caught_up = stake.holder && stake.copy.progress == copy_progress::caught_up;
       if (!task.is_logged || runner == i || is_near || has_caught_up || (task.owners == 0 && stake.is_incoming())) {
         stake.state = stake.is_open()   ? readiness::open_and_ready
@@ -187,7 +184,6 @@ class task_spreader {
     }
     const auto moved = even_out(items, bins, [&](const placement& item, std::size_t to) -> std::optional<move_cost> {
       const readiness state = tasks_[item.task].stakes[to].state;
-      if (!is_ready(state) && processes_[to]->is_legacy) return std::nullopt;
       return cost_at(state, is_kept[item.task]);
     });
     for (const placement& item : items) tasks_[item.task].active = item.bin;
@@ -203,7 +199,7 @@ class task_spreader {
   }
 
   [[nodiscard]] bool may_copy(const spread_task& task, std::size_t process) const {
-    return process != task.active && !processes_[process]->is_legacy && !task.stakes[process].given;
+    return process != task.active && !task.stakes[process].given;
   }
 
   /// Gives each task standbys up to the wanted number; with `only_kept`, only those that it has already.
@@ -342,7 +338,7 @@ class task_spreader {
         // KIP-429: the owner gives the task up and rejoins. The role reserves it for this thread in that round, though
         // the owner's last commit may leave the copy behind again.
         out_.is_balanced = false;
-        if (task.is_logged && !processes_[process]->is_legacy) shares[item.bin]->copies[task.id] = copy_role::incoming;
+        if (task.is_logged) shares[item.bin]->copies[task.id] = copy_role::incoming;
       }
     }
     for (thread_share* share : shares) std::ranges::sort(share->active);

@@ -50,8 +50,6 @@ struct spread_process {
   std::map<task_id, std::int64_t> stored = {};
   /// Its tasks that are running, or that it took over with a copy that had caught up.
   std::set<task_id> current = {};
-  /// It runs a release that keeps no copies and reports no offsets for its current tasks.
-  bool is_legacy = false;
 };
 
 struct spread_request {

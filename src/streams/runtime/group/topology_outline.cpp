@@ -24,7 +24,7 @@ std::set<std::string> input_names(const application_plan& plan, std::size_t subt
 
 std::vector<const store_spec*> stores_in(const application_plan& plan, std::size_t subtopology) {
   std::vector<const store_spec*> out = plan.stores_of({.subtopology = static_cast<std::int32_t>(subtopology)});
-  // Release 0.6 runs the same program without these.
+  // A program can share tasks whether or not it keeps replaced rows.
   std::erase_if(out, [](const store_spec* store) { return holds_replaced_rows(*store); });
   return out;
 }

@@ -581,7 +581,6 @@ encoded_offset_metadata live_task::encode_metadata(const task_queue& queue) cons
   const std::int64_t limit_ms = core_->store_limit_ms();
   operator_times times = core_->times_of_operators();
   if (order_) order_->add_times(queue, times);
-  guard_sorted_records(formats);
   if (time_ms <= limit_ms) return write_offset_metadata(time_ms, times, formats);
   // A restore expires rows by the committed time.
   times[partition_time_key()].time_ms = time_ms;

@@ -62,12 +62,6 @@ std::optional<std::string> task_opener::find_mismatch(const task_slot& slot) con
   for (const auto& [topic, input] : plan.inputs) {
     if (is_missing(topic, input)) return describe(topic);
   }
-  // A pattern's topics come and go, so they count only if the leader may not know the pattern.
-  if (latest.leader_compares_topologies) return std::nullopt;
-  for (const auto& [topic, partitions] : plan.matched_topics) {
-    const bool is_needed = id.partition < partitions && !clients_.patterns.has_vanished(topic);
-    if (is_needed && is_missing(topic, plan.input_of(topic).value())) return describe(topic);
-  }
   return std::nullopt;
 }
 
