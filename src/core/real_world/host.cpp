@@ -166,6 +166,11 @@ void host::stop() {
 
 void host::on_signal(const std::vector<int>& signals, std::function<void(int)> what) {
   state_->signals.emplace(signals, core(0), std::move(what));
+  // A process inherits the signal mask of the thread that started it.
+  sigset_t wanted{};
+  ::sigemptyset(&wanted);
+  for (const int number : signals) ::sigaddset(&wanted, number);
+  ::pthread_sigmask(SIG_UNBLOCK, &wanted, nullptr);
 }
 
 }  // namespace moldau::real_world

@@ -452,5 +452,16 @@ TEST(Host, SignalsArriveOnCoreZeroEachTime) {
   EXPECT_EQ(got, (std::vector<int>{SIGUSR1, SIGUSR2}));
 }
 
+TEST(Host, UnblocksASignalThatTheParentProcessHadBlocked) {
+  sigset_t mask{};
+  ::sigemptyset(&mask);
+  ::sigaddset(&mask, SIGUSR1);
+  ::pthread_sigmask(SIG_BLOCK, &mask, nullptr);
+  host h({.cores = 1});
+  h.on_signal({SIGUSR1}, [](int) {});
+  ::pthread_sigmask(SIG_SETMASK, nullptr, &mask);
+  EXPECT_EQ(::sigismember(&mask, SIGUSR1), 0);
+}
+
 }  // namespace
 }  // namespace moldau::real_world
