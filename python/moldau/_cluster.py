@@ -1,7 +1,5 @@
 """A cluster on the loopback interface, with its data in a temporary folder."""
 
-from __future__ import annotations
-
 import contextlib
 import os
 import re
@@ -14,7 +12,7 @@ from .__main__ import PROGRAM
 from ._network import HOST, fetch_metadata, http_problem, reserve_port
 from ._properties import Value, is_valid_unicode, path_to_string, to_strings
 from ._server import ClusterError, Server, describe_exit
-from ._workspace import Workspace
+from ._workspace import Workspace, kill_and_wait
 
 # The cluster's addresses, folders and probes depend on these.
 RESERVED_PROPERTIES = re.compile(
@@ -228,7 +226,7 @@ class Cluster:
         """Ends a node with SIGKILL, as a crash does. Takes the node or its id, and returns once the process is gone."""
         server = self._running_server(node)
         assert server.process is not None
-        server.process.kill()
+        kill_and_wait(server.process)
         server.process = None
 
     def terminate(self, node: Node | int) -> None:
@@ -240,7 +238,7 @@ class Cluster:
         try:
             self._wait(lambda: f"{server.name} is still shutting down" if process.poll() is None else None)
         finally:
-            process.kill()
+            kill_and_wait(process)
         if status := process.poll():
             raise ClusterError(f"{server.name} {describe_exit(status)}\n{server.log_tail()}")
 

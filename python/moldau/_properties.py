@@ -1,14 +1,11 @@
 """Converts Python values to Kafka's properties, and writes them in Java's file format."""
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Mapping
 from pathlib import Path
-from typing import Union
 
-Value = Union[str, int, float, bool, "os.PathLike[str]"]
+Value = str | int | float | bool | os.PathLike[str]
 
 
 def to_strings(properties: Mapping[str, Value] | None) -> dict[str, str]:

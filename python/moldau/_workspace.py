@@ -9,19 +9,15 @@ PR_SET_PDEATHSIG doesn't suit: it fires when the starting thread ends, and it re
 that killing every Python process by name spares them.
 """
 
-from __future__ import annotations
-
 import atexit
 import contextlib
 import os
 import shutil
-import signal
+import subprocess
 import tempfile
 import threading
 from collections.abc import Mapping, Sequence
 from pathlib import Path
-
-from .__main__ import IGNORED_SIGNALS
 
 WATCHDOG = "kill -s KILL 0"
 CLEANER = 'command -p rm -rf -- "$1"'
@@ -31,52 +27,12 @@ _open_workspaces: set[Workspace] = set()
 _pipes_lock = threading.RLock()
 
 
-class Process:
-    """A child process. Before Python 3.11, `subprocess` can't safely start one in another process group."""
-
-    def __init__(self, pid: int) -> None:
-        self.pid = pid
-        self._status: int | None = None
-        self._lock = threading.Lock()
-
-    def poll(self) -> int | None:
-        """The exit status, negative for a signal, or None while the process runs."""
-        with self._lock:
-            return self._reap(os.WNOHANG)
-
-    def send_signal(self, number: int) -> None:
-        with self._lock:
-            if self._reap(os.WNOHANG) is None:
-                os.kill(self.pid, number)
-
-    def kill(self) -> None:
-        """Returns once the process has ended."""
-        self.send_signal(signal.SIGKILL)
-        with self._lock:
-            self._reap(0)
-
-    def _reap(self, options: int) -> int | None:
-        if self._status is None:
-            try:
-                pid, status = os.waitpid(self.pid, options)
-            except ChildProcessError:
-                # The application ignores SIGCHLD or reaps children itself. `subprocess` reports 0 too.
-                pid, status = self.pid, 0
-            if pid != 0:
-                self._status = os.waitstatus_to_exitcode(status)
-        return self._status
+Process = subprocess.Popen[bytes]
 
 
-def _spawn(command: Sequence[str], group: int, output: str, descriptors: Mapping[int, int],
-           environment: Mapping[str, str]) -> Process:
-    """`descriptors` maps the child's numbers to ours. Group 0 is a new process group."""
-    actions: list[tuple[object, ...]] = [(os.POSIX_SPAWN_DUP2, ours, theirs) for theirs, ours in descriptors.items()]
-    if 0 not in descriptors:
-        actions.append((os.POSIX_SPAWN_OPEN, 0, os.devnull, os.O_RDONLY, 0))
-    actions.append((os.POSIX_SPAWN_OPEN, 1, output, os.O_WRONLY | os.O_CREAT | os.O_APPEND, 0o600))
-    actions.append((os.POSIX_SPAWN_DUP2, 1, 2))
-    return Process(os.posix_spawn(command[0], list(command), environment, file_actions=actions, setpgroup=group,
-                                  setsigmask=(), setsigdef=IGNORED_SIGNALS))
+def kill_and_wait(process: Process) -> None:
+    process.kill()
+    process.wait()
 
 
 class Workspace:
@@ -101,11 +57,10 @@ class Workspace:
 
     def spawn(self, command: Sequence[str], log: Path, environment: Mapping[str, str]) -> Process:
         """Starts a child that appends its output to `log`."""
-        with _pipes_lock:
+        with _pipes_lock, log.open("ab") as output:
             assert self.is_open
-            # glibc 2.28 leaves close-on-exec set when a descriptor is duplicated onto itself.
-            number = 4 if self._cleaner_pipe == 3 else 3
-            child = _spawn(command, self._watchdog.pid, str(log), {number: self._cleaner_pipe}, environment)
+            child = subprocess.Popen(command, env=environment, stdin=subprocess.DEVNULL, stdout=output, stderr=output,
+                                     pass_fds=[self._cleaner_pipe], process_group=self._watchdog.pid)
             self._children.append(child)
         return child
 
@@ -115,13 +70,13 @@ class Workspace:
             if not self.is_open:
                 return
             for child in self._children:
-                child.send_signal(signal.SIGKILL)
-            for child in self._children:
                 child.kill()
+            for child in self._children:
+                child.wait()
             with contextlib.suppress(FileNotFoundError):
                 shutil.rmtree(self.folder)
             for shell in self._shells:
-                shell.kill()
+                kill_and_wait(shell)
             self._release()
 
     def _start_shell(self, action: str) -> tuple[Process, int]:
@@ -130,7 +85,8 @@ class Workspace:
         self._pipes.append(write_end)
         script = f"trap '' HUP INT TERM; read -r line; {action}"
         try:
-            shell = _spawn(["/bin/sh", "-c", script, "moldau-watchdog", str(self.folder)], 0, os.devnull, {0: read_end}, {})
+            shell = subprocess.Popen(["/bin/sh", "-c", script, "moldau-watchdog", self.folder], env={}, stdin=read_end,
+                                     stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL, process_group=0)
         finally:
             os.close(read_end)
         self._shells.append(shell)
@@ -151,6 +107,9 @@ def _release_all_after_fork() -> None:
     """A forked child must neither keep its parent's clusters alive nor stop them."""
     for workspace in list(_open_workspaces):
         workspace._release()
+        # They aren't this process's children, so `poll` marks them as ended. That prevents a ResourceWarning.
+        for process in workspace._children + workspace._shells:
+            process.poll()
     _pipes_lock.release()
 
 

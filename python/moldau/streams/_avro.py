@@ -1,12 +1,10 @@
 """Avro in Confluent's format, with a schema registry."""
 
-from __future__ import annotations
-
 import copy
 import json
 import os
 from collections.abc import Callable, Mapping
-from typing import Any, TypeVar
+from typing import Any
 
 from .. import _native
 from ._avro_members import check_members_kept, schema_members
@@ -18,12 +16,11 @@ from ._forms import rebuild
 from ._serdes import Kind, Serde
 from ._tls import find_system_certificates
 
-_T = TypeVar("_T")
 # A zero and the schema's id.
 _PREFIX_BYTES = 5
 
 
-def _per_process(make: Callable[[], _T]) -> Callable[[], _T]:
+def _per_process[T](make: Callable[[], T]) -> Callable[[], T]:
     """A registry's client has a thread, so a forked child needs a new one."""
     made = {os.getpid(): make()}
     return lambda: made[pid] if (pid := os.getpid()) in made else made.setdefault(pid, make())

@@ -1,10 +1,8 @@
 """The start of a topology."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from datetime import timedelta
-from typing import Any, Literal, Union, overload
+from typing import Any, Literal, overload
 
 from .. import _native
 from ._graph import Formats, Function, Graph
@@ -19,7 +17,7 @@ from ._types import K, V
 
 OffsetReset = Literal["earliest", "latest", "none", None]
 DeletionTime = Literal["partition", "record", None]
-Typed = Union[type[V], Rows[V]]
+Typed = type[V] | Rows[V]
 
 
 class Builder:

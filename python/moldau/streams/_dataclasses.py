@@ -1,14 +1,11 @@
 """Converts between annotated types, such as dataclasses, and the plain values of JSON or Avro."""
 
-from __future__ import annotations
-
 import collections
 import copy
 import dataclasses
 import enum
 import functools
 import math
-import types
 import typing
 import uuid
 from collections.abc import Callable, Iterable
@@ -198,7 +195,7 @@ def is_record_type(kind: Any) -> bool:
 
 
 def is_union(kind: Any) -> bool:
-    return typing.get_origin(kind) in (typing.Union, types.UnionType)
+    return typing.get_origin(kind) is typing.Union
 
 
 def _convert_member(kind: type, name: str, function: Convert, value: Any) -> Any:

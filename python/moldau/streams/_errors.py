@@ -1,7 +1,5 @@
 """Exceptions, and the policies for records that fail."""
 
-from __future__ import annotations
-
 import collections
 import enum
 import os
@@ -9,7 +7,7 @@ import threading
 import traceback
 from collections.abc import Callable
 from dataclasses import dataclass
-from typing import Literal, Union
+from typing import Literal
 
 
 class StreamsError(Exception):
@@ -60,7 +58,7 @@ class FailedRecord:
     value: bytes | None
 
 
-ErrorPolicy = Union[OnError, Callable[[FailedRecord], OnError]]
+ErrorPolicy = OnError | Callable[[FailedRecord], OnError]
 
 _STEPS: tuple[Literal["read", "process", "write"], ...] = ("read", "process", "write")
 _CLASSES = {"NETWORK_EXCEPTION": Unavailable, "LEADER_NOT_AVAILABLE": TryAgain, "locked": OtherInstance}

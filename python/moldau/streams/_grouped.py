@@ -1,11 +1,9 @@
 """Aggregates of grouped streams and tables, with or without windows."""
 
-from __future__ import annotations
-
 import dataclasses
 from collections.abc import Callable
 from dataclasses import dataclass
-from typing import Any, Generic, Union, overload
+from typing import Any, Generic, overload
 
 from .. import _native
 from ._fields import AS_FLOATS, FINISH_MEAN, MERGE_MEANS, Operation, field_name, fold
@@ -18,7 +16,7 @@ from ._support import Delete
 from ._table import Table
 from ._types import K, R, Untyped, V, W
 
-Number = Union[str, Callable[[V], Any], None]
+Number = str | Callable[[V], Any] | None
 """The name of a field, a `field`, a function of the value, or None for the value itself."""
 
 # As `built_in_aggregate` in src/streams/topology/value_kinds.hpp.

@@ -1,7 +1,5 @@
 """Serdes: the formats of keys and values in topics and stores."""
 
-from __future__ import annotations
-
 import contextlib
 import copy
 import dataclasses
@@ -14,7 +12,7 @@ import typing
 from collections import deque
 from collections.abc import Callable
 from decimal import Decimal
-from typing import Any, Union
+from typing import Any
 
 from .. import _native
 from . import _support  # noqa: F401 (the native module needs it)
@@ -213,7 +211,7 @@ FLOAT64._write_key = lambda key: key + 0.0 if isinstance(key, float) else key
 JSON = Json()
 JSON_FLOATS = Json(floats=True)
 
-SerdeLike = Union[Serde, type, types.UnionType, types.GenericAlias, "typing._SpecialForm", None]
+SerdeLike = Serde | type | types.UnionType | types.GenericAlias | typing._SpecialForm | None
 """A dataclass, a pydantic model or any other annotation, such as `list[Order]`, stands for `Json(that_type)`.
 
 None stands for the default.
