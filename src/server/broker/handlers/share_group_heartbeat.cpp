@@ -35,7 +35,6 @@ rt::task<result<coord::consumer_heartbeat_result>> send_share_heartbeat(shard& a
     co_return std::unexpected(authorization_error(what, privileges::describe_topic));
   }
   if (message.member_epoch == 0) {
-    MOLDAU_CO_TRY(co_await at.shares().check_brokers());
     MOLDAU_CO_TRY(co_await store_new_group_settings(at, message.group_id));
   }
   const coord::caller from{what.api_version, what.client_id, what.peer->host};

@@ -66,9 +66,6 @@ class share_service final : public host_of<coord::share_state_coordinator> {
   /// Whether a session of this connection may still hold locks after that long without a request.
   [[nodiscard]] bool may_hold_locks(const peer_info& peer, rt::duration idle_time) const;
 
-  /// Errors: `unsupported_version` while a running broker's release has no share groups.
-  [[nodiscard]] rt::task<result<void>> check_brokers();
-
   /// The shard has a new view of the cluster.
   void on_publish();
   /// Returns when none of the service's tasks runs.
@@ -90,8 +87,6 @@ class share_service final : public host_of<coord::share_state_coordinator> {
   std::map<const peer_info*, std::map<share_session_key, std::uint64_t>> opened_;
   /// The members whose heartbeats each of this core's connections carries. It is only ever searched.
   std::map<const peer_info*, std::set<share_session_key>> members_;
-  /// The registrations of the brokers that are known to have share groups.
-  std::map<broker_id, std::int64_t> capable_brokers_;
   std::unique_ptr<broker_link> link_;
   std::unique_ptr<broker_link> lag_link_;
   rt::gate tasks_;
