@@ -15,9 +15,11 @@
 #include <vector>
 
 #include "admin/cli/io/io.hpp"
+#include "admin/cli/io/io_sources.hpp"
 #include "admin/cli/io/io_systemd.hpp"
 #include "connect/worker.hpp"
 #include "connect_setup.hpp"
+#include "core/config/default_listener.hpp"
 #include "core/config/providers.hpp"
 #include "core/real_world/host.hpp"
 #include "core/rt/spawn.hpp"
@@ -130,6 +132,7 @@ int connect(const cli::connect_arguments& told) {
                    .loader = system_loader(),
                    .plugin_folders = stock_folders(),
                    .host_name = connect_host_name(),
+                   .is_in_image = config::runs_in_image(cli::io::provider_sources()),
                    .connectors = std::move(connectors),
                    .resolve = [providers](const connect::properties& all) { return resolve(*providers, all); }},
                   *log);

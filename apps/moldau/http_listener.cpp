@@ -2,11 +2,14 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <utility>
 
 #include "core/config/users_file.hpp"
 #include "core/security/basic_login.hpp"
 #include "core/security/tls/https.hpp"
+#include "server/broker/authentication/node_security.hpp"
+#include "server/broker/node.hpp"
 
 namespace moldau::app {
 namespace {
@@ -61,9 +64,15 @@ result<std::optional<http_listener>> read_http_listener(rt::world& world, const 
   return out;
 }
 
-bool is_loopback_host(const std::string& host) {
-  return host == "localhost" || host == "::1" ||
-         (host.starts_with("127.") && host.find_first_not_of("0123456789.") == std::string::npos);
+bool has_only_plaintext_listeners(const config::broker_config& config) {
+  return std::ranges::all_of(config.broker_listeners(), [](const config::endpoint& one) {
+    return one.protocol == config::security_protocol::plaintext;
+  });
+}
+
+bool is_open_to_anonymous_clients(broker::node& node) {
+  return has_only_plaintext_listeners(node.static_config()) && has_only_plaintext_listeners(*node.view().config) &&
+         !node.security().was_ever_secured();
 }
 
 }  // namespace moldau::app

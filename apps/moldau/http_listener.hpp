@@ -9,6 +9,10 @@
 #include "core/http/client.hpp"
 #include "core/security/basic_auth.hpp"
 
+namespace moldau::broker {
+class node;
+}
+
 namespace moldau::app {
 
 /// The names of the properties of one of a broker's optional HTTP ports.
@@ -33,6 +37,10 @@ struct http_listener {
                                                                       const config::broker_config& config,
                                                                       const http_listener_properties& names);
 
-[[nodiscard]] bool is_loopback_host(const std::string& host);
+[[nodiscard]] bool has_only_plaintext_listeners(const config::broker_config& config);
+
+/// Whether no Kafka listener of the node has TLS or SASL. Listeners count even after their removal: those of the file
+/// always, and those that were added at run time until the next start. Call it on core 0.
+[[nodiscard]] bool is_open_to_anonymous_clients(broker::node& node);
 
 }  // namespace moldau::app

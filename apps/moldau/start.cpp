@@ -24,6 +24,7 @@
 #include "admin/cli/io/io.hpp"
 #include "admin/cli/io/io_sources.hpp"
 #include "admin/cli/io/io_systemd.hpp"
+#include "core/base/hosts.hpp"
 #include "core/config/broker_config.hpp"
 #include "core/config/memory_plan.hpp"
 #include "core/real_world/cgroup.hpp"
@@ -125,6 +126,32 @@ std::optional<config::broker_config> load(const cli::start_arguments& options, s
     warnings.push_back(std::move(line));
   }
   return std::move(loaded.config);
+}
+
+/// Refuses a file that leaves a choice to a default that would lose its data or cut it off from its cluster.
+result<void> check_file_defaults(const config::broker_config& config) {
+  const auto is_unset = [&](std::string_view name) {
+    return config.origin_of(name).source == config::config_source::default_value;
+  };
+  std::error_code ignored;
+  if (is_unset("log.dirs") && is_unset("log.dir") &&
+      !std::filesystem::exists(config.log_dirs().front() + "/meta.properties", ignored)) {
+    return fail(errc::invalid_config, fmt::format("log.dirs is missing, and the system may delete its default, {}. "
+                                                  "Add a line such as log.dirs=/var/lib/moldau/data",
+                                                  config.log_dirs().front()));
+  }
+  const auto is_local = [](const auto& address) { return base::is_loopback(address.host); };
+  const bool has_local_quorum =
+      std::ranges::all_of(config.quorum_voters(), [&](const auto& voter) { return is_local(voter.address); }) &&
+      std::ranges::all_of(config.quorum_bootstrap_servers(), is_local);
+  const config::origin listeners = config.origin_of("listeners");
+  if (!is_unset("listeners") && listeners.written == config::static_origin::standalone &&
+      is_unset("advertised.listeners") && !has_local_quorum) {
+    return fail(errc::invalid_config,
+                "listeners is missing, so only this machine could reach the broker, but its controllers are on other "
+                "machines. To listen on every address, add listeners=PLAINTEXT://:9092");
+  }
+  return {};
 }
 
 /// Where the memory budget comes from.
@@ -324,6 +351,10 @@ int start(const cli::start_arguments& options) {
   std::vector<std::string> warnings;
   auto config = load(options, text, warnings);
   if (!config) return cli::exit_usage;
+  if (const auto checked = options.file ? check_file_defaults(*config) : result<void>(); !checked) {
+    cli::io::tell_error(fmt::format("moldau: the broker was not started: {}\n", checked.error().message));
+    return cli::exit_usage;
+  }
   raise_descriptor_limit();
   // A write past `ulimit -f` then fails with a message, instead of ending the process.
   std::signal(SIGXFSZ, SIG_IGN);

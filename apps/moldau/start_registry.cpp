@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "core/base/hosts.hpp"
 #include "core/config/listener_security.hpp"
 #include "core/config/text.hpp"
 #include "core/security/basic_login.hpp"
@@ -41,6 +42,21 @@ constexpr http_listener_properties registry_properties{
             "moldau.schema.registry.ssl.key.password", "moldau.schema.registry.ssl.truststore.location",
             "moldau.schema.registry.ssl.truststore.password", "moldau.schema.registry.ssl.client.auth"}};
 
+rt::task<std::optional<http::login_refusal>> admit_without_login() {
+  co_return std::nullopt;
+}
+
+/// Needs a login whenever the node's Kafka listeners may need one.
+http::login_check login_as_on_the_broker(broker::node& node, bool has_acls) {
+  const auto is_open = [&node] { return is_open_to_anonymous_clients(node); };
+  return [has_acls, is_open, login = http_produce::cluster_login(node, {}, is_open)](http::request& head,
+                                                                                     std::string address) {
+    // An open broker without ACLs has no use for a name, so a client may keep another registry's credentials.
+    if (!has_acls && is_open()) return admit_without_login();
+    return login(head, std::move(address));
+  };
+}
+
 /// The registry is a client of the inter-broker listener, with the node's own credentials.
 registry::topic_options registry_topic(broker::node& node, const config::broker_config& config) {
   const std::string& name = config.inter_broker_listener();
@@ -70,6 +86,8 @@ registry::topic_options registry_topic(broker::node& node, const config::broker_
 struct registry_port::state {
   /// Absent if this node doesn't serve the registry. Its first validation of a schema id then makes the service.
   std::optional<http_listener> listener = {};
+  /// The registry has no login of its own, and `moldau.schema.registry.acls.enable` is `auto`.
+  bool follows_broker = false;
   bool checks_acls = false;
   std::unique_ptr<registry::service> service = {};
   bool is_stopping = false;
@@ -108,18 +126,23 @@ result<void> registry_port::configure(rt::world& world, const config::broker_con
   state_ = std::make_unique<state>();
   if (!*read) return {};
   const http_listener& listener = **read;
-  const bool checks_acls = config.boolean("moldau.schema.registry.acls.enable");
-  if (checks_acls && config.string("authorizer.class.name").empty()) {
+  const std::string chosen = config::upper_case(config.string("moldau.schema.registry.acls.enable"));
+  const bool has_authorizer = !config.string("authorizer.class.name").empty();
+  if (chosen == "TRUE" && !has_authorizer) {
     return bad_registry_setting("moldau.schema.registry.acls.enable needs authorizer.class.name");
   }
-  if (!is_loopback_host(listener.url.server.host) && listener.users.empty() && !listener.requires_certificate &&
-      !checks_acls) {
+  const bool has_own_login = !listener.users.empty() || listener.requires_certificate;
+  const bool follows_broker = chosen == "AUTO" && !has_own_login;
+  const bool checks_acls = chosen == "TRUE" || (follows_broker && has_authorizer);
+  const bool needs_login = has_own_login || (follows_broker && !has_only_plaintext_listeners(config));
+  if (!base::is_loopback(listener.url.server.host) && !needs_login && !checks_acls) {
     world.log()
         .named("registry")
         .warn("everybody who reaches {} may change and delete schemas: see moldau.schema.registry.users.file",
               listener.address_at(listener.url.server));
   }
   state_->listener = listener;
+  state_->follows_broker = follows_broker;
   state_->checks_acls = checks_acls;
   return {};
 }
@@ -133,13 +156,17 @@ result<void> registry_port::start(broker::node& node, const config::broker_confi
                                      .metrics = &node.registry(),
                                      .audit = {node.audit_log(), &node.main_world(), "registry"}};
   options.default_compatibility = config.string("moldau.schema.registry.compatibility");
-  if (state_->checks_acls) {
+  if (state_->follows_broker) {
+    options.login = login_as_on_the_broker(node, state_->checks_acls);
+  } else if (state_->checks_acls) {
     options.login = http_produce::cluster_login(node, listener.users);
+  } else {
+    options.login = security::basic_login(node.main_world(), listener.users);
+  }
+  if (state_->checks_acls) {
     options.rights_of = [&node](const http::request& request) {
       return http_produce::rights_on_subjects({node, request});
     };
-  } else {
-    options.login = security::basic_login(node.main_world(), listener.users);
   }
   // Without a login, only its address guards the registry, and HTTP producers come through another port.
   if (!options.login && !is_reachable_by_producers(config, listener.url.server.host)) {

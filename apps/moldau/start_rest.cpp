@@ -5,9 +5,9 @@
 #include <algorithm>
 #include <utility>
 
+#include "core/base/hosts.hpp"
 #include "http_listener.hpp"
 #include "http_producer.hpp"
-#include "server/broker/authentication/node_security.hpp"
 #include "server/broker/node.hpp"
 #include "server/http_produce/service.hpp"
 #include "server/registry/service.hpp"
@@ -26,17 +26,13 @@ std::unexpected<error> bad_rest_setting(std::string_view why) {
   return fail(errc::invalid_config, fmt::format("cannot start the HTTP producer listener: {}", why));
 }
 
-/// By default the port is never more open than the node's Kafka listeners. They count even after their removal:
-/// those of `file` always, and those that were added at run time until the next start.
-bool admits_anonymous(const config::broker_config& file, const config::broker_config& config, const http_listener& own,
-                      bool was_ever_secured) {
+/// By default the port is never more open than the node's Kafka listeners.
+bool admits_anonymous(const config::broker_config& config, const http_listener& own, bool is_node_open) {
   const std::string& chosen = config.string("moldau.rest.anonymous");
   if (chosen != "auto") return chosen == "true";
-  const auto is_plaintext = [](const auto& one) { return one.protocol == config::security_protocol::plaintext; };
-  const auto is_local = [](const auto& one) { return is_loopback_host(one.host); };
-  return own.users.empty() && std::ranges::all_of(file.broker_listeners(), is_plaintext) &&
-         std::ranges::all_of(config.broker_listeners(), is_plaintext) && !was_ever_secured &&
-         (is_loopback_host(own.url.server.host) || !std::ranges::all_of(config.broker_listeners(), is_local));
+  const auto is_local = [](const auto& one) { return base::is_loopback(one.host); };
+  return own.users.empty() && is_node_open &&
+         (base::is_loopback(own.url.server.host) || !std::ranges::all_of(config.broker_listeners(), is_local));
 }
 
 }  // namespace
@@ -60,7 +56,8 @@ result<void> rest_port::configure(rt::world& world, const config::broker_config&
                      .users = own.users,
                      .request_bytes_max = static_cast<std::size_t>(config.int32("moldau.rest.max.request.bytes")),
                      .timeout_ms = config.int32("moldau.rest.timeout.ms")};
-  if (!admits_anonymous(config, config, own, false) && !own.url.is_https && !is_loopback_host(own.url.server.host)) {
+  if (!admits_anonymous(config, own, has_only_plaintext_listeners(config)) && !own.url.is_https &&
+      !base::is_loopback(own.url.server.host)) {
     world.log().named("rest").warn("moldau.rest.listener needs a login, and passwords cross the network unencrypted");
   }
   return {};
@@ -72,7 +69,7 @@ result<void> rest_port::start(broker::node& node, registry_port& registry) {
     state_->options.registry = std::bind_front(&registry::service::serve_for, schemas);
   }
   state_->options.admits_anonymous = [&node, &own = state_->listener] {
-    return admits_anonymous(node.static_config(), *node.view().config, own, node.security().was_ever_secured());
+    return admits_anonymous(*node.view().config, own, is_open_to_anonymous_clients(node));
   };
   state_->options.writer =
       std::make_unique<http_producer>(node, state_->options.request_bytes_max, state_->options.timeout_ms);

@@ -9,6 +9,7 @@
 #include "connect/await.hpp"
 #include "connect/rest/answers.hpp"
 #include "connect/stores/file_offsets.hpp"
+#include "core/base/hosts.hpp"
 #include "core/config/property_parser.hpp"
 #include "core/security/audit/http_events.hpp"
 
@@ -180,6 +181,9 @@ result<void> worker::open_listener(std::string_view property, std::string_view a
                                .check_login = security_->login([this] { return group_ && group_->is_sessioned(); })};
   chosen.observer = security::audit::http_events{audit_log_.get(), &in_.home, "connect"}.observer(is_audited_change);
   const bool is_https = is_https_listener(address);
+  if (base::is_loopback(at.host) && !is_https && !security_->authenticates(property, is_https)) {
+    chosen.check_access = [this](const http::request& head) { return access_->check_host(head, in_.host_name); };
+  }
   if (is_https) {
     MOLDAU_TRY_ASSIGN(chosen.secure, security_->for_listener(property));
   }
@@ -203,8 +207,15 @@ result<void> worker::open_listener(std::string_view property, std::string_view a
   return {};
 }
 
+bool worker::is_local_by_default() const {
+  const std::string_view advertised = detail::trim(in_.config.text("rest.advertised.host.name"));
+  return !in_.config.all().contains("listeners") && !in_.is_in_image && !security_->authenticates("listeners", false) &&
+         (advertised.empty() || advertised == "localhost" || advertised == "127.0.0.1");
+}
+
 result<std::string> worker::listen() {
-  const std::vector<std::string> listeners = in_.config.list("listeners");
+  std::vector<std::string> listeners = in_.config.list("listeners");
+  if (!in_.config.all().contains("listeners") && !is_local_by_default()) listeners = {"http://:8083"};
   if (listeners.empty()) return fail(errc::invalid_argument, "listeners: there has to be one");
   // As in Kafka Connect: http if there is such a listener, unless https is asked for.
   const std::string_view scheme = detail::trim(in_.config.text("rest.advertised.listener"));
@@ -216,9 +227,9 @@ result<std::string> worker::listen() {
                 fmt::format("rest.advertised.listener is {}, but listeners has no such address", scheme));
   }
   advertised_scheme_ = is_https ? "https" : "http";
-  for (const std::string_view property : {"listeners", "admin.listeners"}) {
-    for (const std::string& one : in_.config.list(property)) MOLDAU_TRY(open_listener(property, one));
-  }
+  for (const std::string& one : listeners) MOLDAU_TRY(open_listener("listeners", one));
+  constexpr std::string_view for_admins = "admin.listeners";
+  for (const std::string& one : in_.config.list(for_admins)) MOLDAU_TRY(open_listener(for_admins, one));
   rt::endpoint advertised = servers_[static_cast<std::size_t>(chosen - listeners.begin())]->local();
   std::string host(detail::trim(in_.config.text("rest.advertised.host.name")));
   if (host.starts_with('[') && host.ends_with(']')) host = host.substr(1, host.size() - 2);
@@ -316,8 +327,12 @@ rt::task<result<void>> worker::start() {
 }
 
 rt::task<result<void>> worker::join_group() {
-  group_ = std::make_unique<membership>(
-      membership::options{.home = in_.home, .config = in_.config, .configs = *shared_configs_, .work = *work_});
+  group_ =
+      std::make_unique<membership>(membership::options{.home = in_.home,
+                                                       .config = in_.config,
+                                                       .configs = *shared_configs_,
+                                                       .work = *work_,
+                                                       .local_host_name = is_local_by_default() ? in_.host_name : ""});
   link_ = std::make_unique<cluster_link>(cluster_link::options{.home = in_.home,
                                                                .config = in_.config,
                                                                .configs = *shared_configs_,

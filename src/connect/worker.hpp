@@ -40,6 +40,8 @@ class worker {
     std::vector<std::string> plugin_folders = {};
     /// What other machines call this one.
     std::string host_name = "localhost";
+    /// In the container image, REST listens on every address by default.
+    bool is_in_image = false;
     /// Made at the start, by a standalone worker.
     std::vector<connector_file> connectors = {};
     resolver resolve = {};
@@ -68,6 +70,8 @@ class worker {
   void make_stores();
   /// Opens REST's ports, and gives the id by which others know this worker.
   [[nodiscard]] result<std::string> listen();
+  /// Whether REST listens only on loopback because nothing asks for more.
+  [[nodiscard]] bool is_local_by_default() const;
   /// `property` is "listeners" or "admin.listeners".
   [[nodiscard]] result<void> open_listener(std::string_view property, std::string_view address);
   rt::task<result<void>> join_group();

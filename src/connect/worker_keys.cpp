@@ -109,8 +109,7 @@ std::optional<key_verdict> classify_by_value(std::string_view name, std::string_
     return std::ranges::find(values, text) != values.end();
   };
   if (name == "rest.host.name" && !given.contains("listeners") && !is_one_of({"", "0.0.0.0", "::"})) {
-    return key_verdict{verdict_kind::refused,
-                       "REST would listen on every address instead. Set listeners=http://HOST:PORT"};
+    return key_verdict{verdict_kind::refused, "REST would listen on another address. Set listeners=http://HOST:PORT"};
   }
   if (name == "connector.client.config.override.policy") {
     text = override_policy_name(text);

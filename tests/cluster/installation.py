@@ -53,6 +53,7 @@ class Site:
                 "sasl.enabled.mechanisms": "PLAIN",
                 "listener.name.users.plain.sasl.jaas.config": f"{PLAIN_LOGIN} {passwords};",
                 "moldau.schema.registry.listener": self.registry if i == 0 else None,
+                "moldau.schema.registry.acls.enable": "false",
                 "broker.session.timeout.ms": 9000,
                 "offsets.topic.num.partitions": 2,
                 "transaction.state.log.num.partitions": 2,

@@ -627,7 +627,7 @@ class HttpLogins(GuardsTest):
         url, self.registry = f"http://{producers_host}:{rest}", f"http://127.0.0.1:{registry}"
         cluster = SecuredNode(self.folder, self.addCleanup, {
             "moldau.rest.listener": url, "moldau.schema.registry.listener": self.registry,
-            "moldau.schema.registry.acls.enable": None})
+            "moldau.schema.registry.acls.enable": "false"})
         cluster.add_user("ann")
         cluster.allow("ann", "Write", "--topic", "clicks")
         cluster.tool("topic", "create", "clicks")

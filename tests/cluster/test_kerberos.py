@@ -306,7 +306,7 @@ class Logins(WithKdc):
         registry, producers = (f"http://127.0.0.1:{port}" for port in free_ports(2))
         node = self.broker({"inter.broker.listener.name": "CLIENT", "super.users": "User:ANONYMOUS;User:kafka",
                             "moldau.schema.registry.listener": registry, "moldau.rest.listener": producers,
-                            "moldau.rest.anonymous": "true"}).start()
+                            "moldau.rest.anonymous": "true", "moldau.schema.registry.acls.enable": "false"}).start()
         self.until("all ports are open", lambda: "moldau: ready" in node.said(), details=node.log_tail)
         for url, path, body in ((registry, "/subjects/a/versions", {"schema": '"string"'}), (producers, "/topics/t", {})):
             answer = call(url, "POST", path, body)

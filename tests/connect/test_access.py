@@ -3,6 +3,7 @@
 import http.client
 import http.server
 import json
+import socket
 import ssl
 import subprocess
 import threading
@@ -73,6 +74,15 @@ class Access(FaultTest):
         self.assertIn("REST is open on every address", worker.log_tail())
         self.assertIn("lisenters is ignored", worker.log_tail())
         self.assertEqual(200, self.send("GET", "/admin/loggers", {}).status)
+
+    def test_a_worker_on_loopback_refuses_host_names_that_are_not_its_own(self) -> None:
+        worker = self.start({"access.control.allow.origin": "https://ui.example.org"})
+        rebound = {"Host": f"elsewhere.example:{self.port}", "Origin": f"http://elsewhere.example:{self.port}"}
+        self.assertEqual(403, self.send("PUT", "/connectors/out/config", rebound).status)
+        self.assertEqual(403, self.send("GET", "/connectors", {"Host": "elsewhere.example"}).status)
+        self.assertEqual([], worker.ask("GET", "/connectors").json)
+        for host in (f"localhost:{self.port}", "[::1]:1", socket.gethostname(), "ui.example.org"):
+            self.assertEqual(200, self.send("GET", "/connectors", {"Host": host}).status, host)
 
     def test_origins_admin_listeners_and_headers_are_honoured(self) -> None:
         worker = self.start({

@@ -50,6 +50,7 @@ class TwoVersions(ClusterTest):
                         "PLAINTEXT:PLAINTEXT,SASL_PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT",
                     "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
                     "super.users": "User:ANONYMOUS", "transaction.state.log.replication.factor": "3",
+                    "moldau.schema.registry.acls.enable": "false",
                     "moldau.schema.registry.listener": self.registries[-1]}
             if RELEASE.version >= (0, 4):
                 node.properties |= {"share.coordinator.state.topic.replication.factor": "3",

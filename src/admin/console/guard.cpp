@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "admin/console/json.hpp"
-#include "admin/operations/hosts.hpp"
+#include "core/base/hosts.hpp"
 #include "core/config/topic_rules.hpp"
 #include "moldau/connect/config.hpp"
 
@@ -15,22 +15,11 @@ namespace {
 
 using connect::detail::equals_without_case;
 
-bool consists_of(std::string_view text, std::string_view characters) {
-  return !text.empty() && text.find_first_not_of(characters) == std::string_view::npos;
-}
-
-/// DNS rebinding needs a name that the attacker controls, so any IP address is safe. So is any port: it may be
-/// forwarded.
+/// Any port is accepted, because it may be forwarded.
 bool is_own_host(const access_options& rules, std::string_view host) {
-  if (const auto colon = host.rfind(':'); colon != std::string_view::npos && !host.ends_with(']')) {
-    if (!consists_of(host.substr(colon + 1), "0123456789")) return false;
-    host = host.substr(0, colon);
-  }
-  if (host.starts_with('[') && host.ends_with(']')) {
-    return host.contains(':') && consists_of(host.substr(1, host.size() - 2), "0123456789abcdefABCDEF:.");
-  }
-  const auto is_host = [&](std::string_view name) { return equals_without_case(name, host); };
-  return operations::is_ipv4_address(host) || is_host("localhost") || std::ranges::any_of(rules.host_names, is_host);
+  const auto name = base::dns_name_in_host_header(host);
+  return !name ||
+         std::ranges::any_of(rules.host_names, [&](std::string_view own) { return equals_without_case(own, *name); });
 }
 
 /// A proxy may add TLS in front of a console that has none.

@@ -13,8 +13,8 @@
 #include "admin/console/embedded.hpp"
 #include "admin/console/guard.hpp"
 #include "admin/console/login.hpp"
-#include "admin/operations/hosts.hpp"
 #include "core/base/assert.hpp"
+#include "core/base/hosts.hpp"
 #include "core/http/client.hpp"
 #include "core/real_world/host.hpp"
 #include "core/security/basic_login.hpp"
@@ -184,7 +184,7 @@ result<void> serve(std::vector<options> clusters, const std::function<void(const
     workers += api::workers_needed(one);
   }
   const bool has_login = !chosen.access.users.empty() || chosen.login.is_used();
-  if (!has_login && !operations::is_loopback(address.host)) return login_needed(address.host);
+  if (!has_login && !base::is_loopback(address.host)) return login_needed(address.host);
   chosen.access.host_names.push_back(address.host);
 
   real_world::host host({.cores = 1, .workers = workers});
@@ -215,7 +215,7 @@ result<void> serve(std::vector<options> clusters, const std::function<void(const
     if (is_stopping) return;
     outcome = server.listen(address);
     // "localhost" is looked up like any name.
-    if (outcome && !has_login && !operations::is_loopback(server.local().host)) {
+    if (outcome && !has_login && !base::is_loopback(server.local().host)) {
       outcome = login_needed(server.local().host);
     }
     if (!outcome) return host.stop();

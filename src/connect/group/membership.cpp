@@ -7,6 +7,7 @@
 
 #include "connect/await.hpp"
 #include "connect/former_member.hpp"
+#include "connect/group/local_group.hpp"
 
 namespace moldau::connect {
 namespace {
@@ -134,8 +135,14 @@ rt::task<result<void>> membership::start() {
   publish();
   // "http://host:port/": this worker has the port now, so whoever joined from there is gone.
   const std::string at = in_.url.substr(in_.url.find("//") + 2);
-  MOLDAU_CO_TRY_ASSIGN(auto to_cluster, in_.config.client_options("connect-" + at.substr(0, at.find('/'))));
+  const std::string& machine = in_.local_host_name;
+  MOLDAU_CO_TRY_ASSIGN(auto to_cluster,
+                       in_.config.client_options(worker_client_id(at.substr(0, at.find('/')), machine)));
   const std::string group(in_.config.text("group.id"));
+  if (!machine.empty()) {
+    const auto checked = co_await in_.home.offload([&] { return check_group_is_local(to_cluster, group, machine); });
+    MOLDAU_CO_TRY(checked);
+  }
   co_await in_.home.offload([&] { remove_former_member(to_cluster, group, in_.home.log().named("connect")); });
   MOLDAU_CO_TRY_ASSIGN(
       member_, client::group_member::make({.client = std::move(to_cluster),

@@ -25,6 +25,9 @@ class membership {
     herder& work;
     /// Where other workers reach this one's REST, with a slash at the end.
     std::string url = {};
+    /// This machine's name if REST is on loopback by default, and otherwise empty. Such a worker refuses to join
+    /// workers on other machines, which couldn't forward requests to it.
+    std::string local_host_name = {};
   };
 
   explicit membership(options chosen);

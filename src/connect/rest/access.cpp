@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "connect/rest/answers.hpp"
+#include "core/base/hosts.hpp"
 
 namespace moldau::connect {
 namespace {
@@ -79,6 +80,7 @@ result<rest_access::header_rule> rest_access::parse_rule(std::string_view text) 
 result<rest_access> rest_access::make(rt::world& home, const worker_config& config) {
   rest_access out(home);
   out.origins_ = detail::split(config.text("access.control.allow.origin"));
+  out.advertised_host_ = detail::trim(config.text("rest.advertised.host.name"));
   out.methods_ = detail::trim(config.text("access.control.allow.methods"));
   if (out.methods_.empty()) out.methods_ = "GET,POST,HEAD";
   for (const std::string& one : split_quoted(config.text("response.http.headers.config"))) {
@@ -90,6 +92,22 @@ result<rest_access> rest_access::make(rt::world& home, const worker_config& conf
 
 bool rest_access::allows(std::string_view origin) const {
   return std::ranges::any_of(origins_, [&](const std::string& one) { return origin_matches(one, origin); });
+}
+
+std::optional<http::response> rest_access::check_host(const http::request& head, std::string_view machine) const {
+  const std::string_view host = head.header("Host").value_or("");
+  const auto name = base::dns_name_in_host_header(host);
+  // Browsers always send a Host.
+  if (host.empty() || !name || detail::equals_without_case(*name, machine) ||
+      detail::equals_without_case(*name, advertised_host_) || allows(fmt::format("http://{}", host)) ||
+      allows(fmt::format("https://{}", host))) {
+    return std::nullopt;
+  }
+  const std::string why = fmt::format(
+      "The host name {0:?} is refused. If it is this worker's, add http://{0} to access.control.allow.origin", host);
+  http::response out = json_response(403, {{"error_code", 403}, {"message", why}});
+  add_headers(out);
+  return out;
 }
 
 void rest_access::add_headers(http::response& to) const {

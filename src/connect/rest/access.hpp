@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -22,6 +23,9 @@ class rest_access {
 
   /// Adds a guarded route. This object must outlive the server, and stay in its place.
   void route(http::server& to, http::method verb, std::string_view path, http::handler handler) const;
+  /// For a listener that only its loopback address guards. A web page can point its own name at that address, and then
+  /// counts as the same origin. So this refuses each `Host` that isn't known to mean this worker.
+  [[nodiscard]] std::optional<http::response> check_host(const http::request& head, std::string_view machine) const;
   /// Adds the configured headers.
   void add_headers(http::response& to) const;
 
@@ -42,6 +46,7 @@ class rest_access {
 
   rt::world* home_;
   std::vector<std::string> origins_;
+  std::string advertised_host_;
   std::string methods_;
   std::vector<header_rule> rules_;
 };

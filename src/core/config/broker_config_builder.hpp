@@ -33,6 +33,9 @@ struct broker_config_builder {
   /// Every text that is set, secrets included; dynamic ones override static ones.
   [[nodiscard]] static settings all_settings(const broker_config& config);
 
+  /// Empty if the property isn't set.
+  [[nodiscard]] std::string_view text_of(std::string_view name) const;
+
  private:
   [[nodiscard]] std::size_t line_of(std::string_view name) const;
   void wrong(std::string_view name, std::string message);
@@ -40,6 +43,7 @@ struct broker_config_builder {
   void require(bool condition, std::initializer_list<std::string_view> names, std::string message);
 
   void resolve_references(const provider_sources& sources);
+  void add_default_listener(const provider_sources& sources);
   void raise_small_segment_size();
   void check_each_setting();
   void check_required();

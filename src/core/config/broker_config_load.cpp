@@ -7,6 +7,7 @@
 
 #include "core/config/broker_config.hpp"
 #include "core/config/broker_config_builder.hpp"
+#include "core/config/default_listener.hpp"
 #include "core/config/listener_override.hpp"
 #include "core/config/listener_security.hpp"
 #include "core/config/property_parser.hpp"
@@ -15,12 +16,13 @@
 namespace moldau::config {
 namespace {
 
+constexpr int default_client_port = 9092;
+
 // One node that needs nothing but a directory to write to. The quorum is found by its own listener and not by
 // controller.quorum.voters, so that it can grow later (kraft.version 1).
 constexpr std::pair<std::string_view, std::string_view> standalone_settings[] = {
     {"node.id", "1"},
     {"process.roles", "broker,controller"},
-    {"listeners", "PLAINTEXT://:9092,CONTROLLER://127.0.0.1:9093"},
     {"advertised.listeners", "PLAINTEXT://localhost:9092"},
     {"controller.listener.names", "CONTROLLER"},
     {"controller.quorum.bootstrap.servers", "127.0.0.1:9093"},
@@ -81,6 +83,20 @@ void broker_config_builder::resolve_references(const provider_sources& sources) 
       broken.emplace(name);
       wrong(name, fmt::format("{}: {}", name, text.error().message));
     }
+  }
+}
+
+std::string_view broker_config_builder::text_of(std::string_view name) const {
+  const auto at = out.static_.find(name);
+  return at == out.static_.end() ? std::string_view() : at->second.text;
+}
+
+// The table has Kafka's default, which is every address.
+void broker_config_builder::add_default_listener(const provider_sources& sources) {
+  if (out.static_.contains("listeners")) return;
+  std::string listener = default_listener(default_client_port, text_of("advertised.listeners"), sources);
+  if (listener != find_broker_definition("listeners")->default_value) {
+    set("listeners", std::move(listener), static_origin::standalone, 0);
   }
 }
 
@@ -178,6 +194,7 @@ loaded_broker_config broker_config_builder::finish(const provider_sources& sourc
   check_required();
   read_environment(sources);
   resolve_references(sources);
+  add_default_listener(sources);
   raise_small_segment_size();
   check_each_setting();
   out.compute_effective();
@@ -224,6 +241,11 @@ loaded_broker_config broker_config::default_standalone(const settings& overrides
   // It would win over log.dir.
   if (overrides.contains("log.dir")) builder.out.static_.erase("log.dirs");
   for (const auto& [name, text] : overrides) builder.set(name, text, static_origin::command_line, 0);
+  if (!overrides.contains("listeners")) {
+    const std::string for_clients =
+        default_listener(default_client_port, builder.text_of("advertised.listeners"), sources);
+    builder.set("listeners", for_clients + ",CONTROLLER://127.0.0.1:9093", static_origin::standalone, 0);
+  }
   // A user who only moves the clients' port needn't know of the controller's. It gets a free one.
   if (std::string& listeners = builder.out.static_.at("listeners").text;
       !upper_case(listeners).contains("CONTROLLER://") && !overrides.contains("process.roles") &&

@@ -46,6 +46,23 @@ class open_file_lock final : public rt::file_lock {
   unique_fd fd_;
 };
 
+/// These files hold records and credentials, so users outside the owner's group get no rights.
+constexpr mode_t new_file_mode = 0660;
+constexpr mode_t new_directory_mode = 0770;
+
+/// Returns 0 or an error number. `std::filesystem::create_directories` takes no mode.
+int make_private_directories(const std::filesystem::path& path) {
+  std::error_code failed;
+  if (std::filesystem::is_directory(path, failed)) return 0;
+  if (path.has_parent_path() && path.has_relative_path()) {
+    if (const int number = make_private_directories(path.parent_path()); number != 0) return number;
+  }
+  if (::mkdir(path.c_str(), new_directory_mode) == 0) return 0;
+  if (const int number = errno; number != EEXIST) return number;
+  if (std::filesystem::is_directory(path, failed)) return 0;
+  return failed ? failed.value() : ENOTDIR;
+}
+
 struct close_directory {
   void operator()(DIR* directory) const { ::closedir(directory); }
 };
@@ -63,7 +80,7 @@ result<unique_fd> open_descriptor(file_call_tracker* tracker, std::string_view d
   int fd = -1;
   const int number = await_descriptor(path, [&] {
     const file_call_tracker::call tracked(tracker, "open", path);
-    fd = ::open(path.c_str(), flags | O_CLOEXEC, 0666);
+    fd = ::open(path.c_str(), flags | O_CLOEXEC, new_file_mode);
     return fd < 0 ? errno : 0;
   });
   if (number != 0) return open_error(doing, path, number);
@@ -119,9 +136,8 @@ result<std::vector<rt::directory_entry>> posix_file_system::list(const std::stri
 
 result<void> posix_file_system::make_directories(const std::string& path) {
   const file_call_tracker::call tracked(tracker_.get(), "mkdir", path);
-  std::error_code failed;
-  std::filesystem::create_directories(path, failed);
-  if (failed) return file_error("create directory", path, failed.value());
+  if (const int number = make_private_directories(path); number != 0)
+    return file_error("create directory", path, number);
   return {};
 }
 

@@ -15,7 +15,7 @@
 #include "admin/cli/jaas_login.hpp"
 #include "admin/cli/profile/profile_store.hpp"
 #include "admin/cli/profile/same_cluster.hpp"
-#include "admin/operations/hosts.hpp"
+#include "core/base/hosts.hpp"
 #include "core/config/text.hpp"
 #include "core/http/client.hpp"
 #include "core/security/sasl/client_settings.hpp"
@@ -84,7 +84,7 @@ void set_option(CLI::Option& option, const std::string& value) {
 bool hides_passwords(std::string_view urls) {
   return std::ranges::all_of(std::views::split(urls, ','), [](const auto part) {
     const auto url = http::parse_url(std::string(config::trimmed(std::string_view(part.begin(), part.end()))));
-    return url && (url->is_https || operations::is_loopback(url->server.host));
+    return url && (url->is_https || base::is_loopback(url->server.host));
   });
 }
 

@@ -4,7 +4,9 @@
 
 #include <CLI/CLI.hpp>
 
+#include "admin/cli/io/io_sources.hpp"
 #include "admin/cli/parser/tree.hpp"
+#include "core/config/default_listener.hpp"
 
 namespace moldau::cli {
 
@@ -15,10 +17,13 @@ void tree::add_start() {
     if (!pairs) return report(pairs.error());
     start_.overrides = {pairs->begin(), pairs->end()};
     if (*port != 0) {
-      if (!start_.overrides.emplace("listeners", fmt::format("PLAINTEXT://:{}", *port)).second) {
+      const std::string& advertised =
+          start_.overrides.emplace("advertised.listeners", fmt::format("PLAINTEXT://localhost:{}", *port))
+              .first->second;
+      if (!start_.overrides.emplace("listeners", config::default_listener(*port, advertised, io::provider_sources()))
+               .second) {
         return report_usage("--port can't be combined with --override listeners");
       }
-      start_.overrides.emplace("advertised.listeners", fmt::format("PLAINTEXT://localhost:{}", *port));
     }
     return given_.start(start_);
   });

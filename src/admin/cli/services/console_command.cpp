@@ -13,7 +13,7 @@
 #include "admin/cli/services/console_login.hpp"
 #include "admin/cli/text/timestamps.hpp"
 #include "admin/console/service.hpp"
-#include "admin/operations/hosts.hpp"
+#include "core/base/hosts.hpp"
 #include "core/config/property_parser.hpp"
 #include "core/config/users_file.hpp"
 #include "core/http/client.hpp"
@@ -234,7 +234,7 @@ int run_console(context in, const console_arguments& given) {
     static_cast<void>(io::write_out(fmt::format("The console is at {}\n", url)));
     static_cast<void>(io::flush_out());
     const auto parsed = http::parse_url(url);
-    if (parsed && !parsed->is_https && !operations::is_loopback(parsed->server.host)) {
+    if (parsed && !parsed->is_https && !base::is_loopback(parsed->server.host)) {
       io::note("passwords and records cross the network unencrypted: see --tls");
     }
   });

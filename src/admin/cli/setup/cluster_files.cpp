@@ -8,7 +8,7 @@
 #include <string_view>
 
 #include "admin/cli/text/property_text.hpp"
-#include "admin/operations/hosts.hpp"
+#include "core/base/hosts.hpp"
 
 namespace moldau::cli::setup {
 namespace {
@@ -33,7 +33,7 @@ std::string advertised(const cluster_plan& plan, std::size_t index, int first_po
 
 /// A machine often can't bind the address that others know it by.
 std::string bound(const cluster_plan& plan, std::size_t index, int first_port) {
-  if (operations::is_loopback(plan.hosts[index])) return advertised(plan, index, first_port);
+  if (base::is_loopback(plan.hosts[index])) return advertised(plan, index, first_port);
   return fmt::format("0.0.0.0:{}", port_of(plan, index, first_port));
 }
 
@@ -122,7 +122,7 @@ moldau.admin.port={admin_port}
       fmt::arg("in_sync", (plan.voters / 2) + 1), fmt::arg("bound", listeners(bound)),
       fmt::arg("advertised", listeners(advertised)), fmt::arg("folder", folder),
       fmt::arg("registry", bound(plan, index, registry_port)),
-      fmt::arg("admin_host", operations::is_loopback(host) && host != "localhost" ? host : "127.0.0.1"),
+      fmt::arg("admin_host", base::is_loopback(host) && host != "localhost" ? host : "127.0.0.1"),
       fmt::arg("admin_port", port_of(plan, index, admin_port)));
   if (!is_voter) return out;
   return out + fmt::format(

@@ -18,7 +18,7 @@
 #include "admin/cli/setup/cluster_files.hpp"
 #include "admin/cli/text/json_text.hpp"
 #include "admin/cli/text/table.hpp"
-#include "admin/operations/hosts.hpp"
+#include "core/base/hosts.hpp"
 #include "core/security/password_hash.hpp"
 
 namespace moldau::cli {
@@ -47,7 +47,7 @@ result<void> check_hosts(const cluster_plan& plan) {
     if (host.empty() || host == "0.0.0.0" || !std::ranges::all_of(host, is_allowed)) {
       return refusal(fmt::format("'{}' should be a machine's name or IPv4 address, without a port", printable(host)));
     }
-    if (operations::is_loopback(host) != operations::is_loopback(plan.hosts.front())) {
+    if (base::is_loopback(host) != base::is_loopback(plan.hosts.front())) {
       return refusal("--hosts mixes a loopback address with other machines, which couldn't reach it");
     }
   }

@@ -3,7 +3,6 @@
 #include <gtest/gtest.h>
 
 #include "admin/console/parameters.hpp"
-#include "admin/operations/hosts.hpp"
 
 namespace moldau::console {
 namespace {
@@ -13,15 +12,6 @@ int refusal_status(const access_options& rules, std::vector<http::name_value> he
                    std::string path = "/api/topics") {
   const auto refusal = check_access(rules, {.path = std::move(path), .headers = std::move(headers)});
   return refusal ? refusal->status : 0;
-}
-
-TEST(Guard, KnowsLoopbackAddressesFromNamesThatResembleThem) {
-  for (const char* host : {"127.0.0.1", "127.8.9.10", "::1", "localhost"})
-    EXPECT_TRUE(operations::is_loopback(host)) << host;
-  for (const char* host :
-       {"", "0.0.0.0", "::", "10.0.0.1", "127.example.org", "127.0.0.1.example.org", "127.0.0.256"}) {
-    EXPECT_FALSE(operations::is_loopback(host)) << host;
-  }
 }
 
 TEST(Guard, RefusesForeignHostNames) {

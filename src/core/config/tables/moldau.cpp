@@ -112,9 +112,11 @@ constexpr definition moldau_table[] = {
      "Milliseconds for which an HTTP producer's request waits for the acknowledgement of its records."},
     {"moldau.rest.users.file", string, none, any, low, read_only, built,
      "A file of name=password lines: users who may produce over HTTP, beside the cluster's."},
-    {"moldau.schema.registry.acls.enable", boolean, "false", any, medium, read_only, built,
+    {"moldau.schema.registry.acls.enable", string, "auto", one_of_ignoring_case("auto,true,false"), medium, read_only,
+     built,
      "Whether the schema registry needs the login of one of the cluster's users, and gives each subject the ACLs of "
-     "its topic."},
+     "its topic; auto follows the node's Kafka listeners and authorizer, unless the registry has a users file or "
+     "requires certificates."},
     {"moldau.schema.registry.compatibility", string, "BACKWARD",
      one_of("NONE,BACKWARD,BACKWARD_TRANSITIVE,FORWARD,FORWARD_TRANSITIVE,FULL,FULL_TRANSITIVE"), low, read_only, built,
      "The schema registry's compatibility level until a request sets one. Give all nodes the same."},

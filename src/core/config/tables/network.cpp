@@ -19,7 +19,9 @@ constexpr definition network_table[] = {
      "SASL_SSL:SASL_SSL,PLAINTEXT:PLAINTEXT,SSL:SSL,SASL_PLAINTEXT:SASL_PLAINTEXT", any, low, per_broker, built,
      "Which security protocol each listener name speaks, as NAME:PROTOCOL pairs."},
     {"listeners", list, "PLAINTEXT://:9092", any, high, per_broker, built,
-     "Addresses to listen on, as NAME://host:port; an empty host is every address of the machine."},
+     "Addresses to listen on, as NAME://host:port; an empty host is every address of the machine. Unlike in Kafka, the "
+     "default listens only on loopback, unless advertised.listeners names another address or the node runs in the "
+     "container image."},
     {"max.connection.creation.rate", int32, "2147483647", at_least(0), medium, cluster_wide, built,
      "New connections accepted per second, over all listeners; those beyond it wait."},
     {"max.connections", int32, "2147483647", at_least(0), medium, cluster_wide, built,

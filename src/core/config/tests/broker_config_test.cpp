@@ -113,6 +113,22 @@ TEST(BrokerConfig, StandsAloneWithoutAFile) {
   EXPECT_TRUE(loaded.warnings.empty());
 }
 
+TEST(BrokerConfig, ListensOnLoopbackUnlessItAdvertisesAnotherAddress) {
+  const std::string broker =
+      "process.roles=broker\nnode.id=2\ncontroller.quorum.bootstrap.servers=localhost:9093\n"
+      "controller.listener.names=CONTROLLER\n";
+  EXPECT_EQ(good(broker).broker_listeners().at(0).host, "127.0.0.1");
+  EXPECT_EQ(broker_config::default_standalone().config->broker_listeners().at(0).host, "127.0.0.1");
+  for (const auto& [advertised, bound] : {std::pair("localhost", "127.0.0.1"), std::pair("[::1]", "::1"),
+                                          std::pair("192.0.2.7", ""), std::pair("kafka", ""), std::pair("", "")}) {
+    const std::string listener = std::string("PLAINTEXT://") + advertised + ":9092";
+    EXPECT_EQ(good(broker + "advertised.listeners=" + listener).broker_listeners().at(0).host, bound);
+    const auto alone = broker_config::default_standalone({{"advertised.listeners", listener}});
+    ASSERT_TRUE(alone.config) << to_text(alone.errors, "");
+    EXPECT_EQ(alone.config->broker_listeners().at(0).host, bound);
+  }
+}
+
 TEST(BrokerConfig, TellsNoTimeThatNoClockCanHold) {
   const std::string never = "9223372036854775807";
   const broker_config config = good(with("log.cleaner.backoff.ms=" + never + "\nlog.segment.delete.delay.ms=" + never));

@@ -49,6 +49,39 @@ def records_of(node, topic):
     return [json.loads(line) for line in run("consume", topic, "-e", "--json", bootstrap=node.bootstrap).lines]
 
 
+class RegistryByDefault(unittest.TestCase):
+    def setUp(self):
+        self.folder = Path(self.enterContext(tempfile.TemporaryDirectory(prefix="moldau-rest-")))
+
+    def test_it_needs_a_login_and_rights_on_a_secured_broker(self):
+        cluster = SecuredNode(self.folder, self.addCleanup, {"moldau.schema.registry.acls.enable": None})
+        ClusterTest.until("the port is open", lambda: "HTTP producers on" in cluster.node.said())
+        cluster.add_user("ann")
+        cluster.allow("ann", "Write", "--topic", "shop")
+        subject = f"{cluster.registry_url}/subjects/shop-value"
+        self.assertEqual(ask(f"{subject}/versions", {"schema": AVRO}, headers=basic("ann"))[0], 200)
+        self.assertEqual([ask(subject, headers=login, method="DELETE")[0] for login in ({}, basic("ann"))], [401, 403])
+
+    def open_registry(self, properties):
+        *ports, registry = free_ports(3)
+        url = f"http://127.0.0.1:{registry}"
+        node = self.enterContext(Node("moldau", self.folder, {"moldau.schema.registry.listener": url, **properties}, ports))
+        ClusterTest.until("the port is open", lambda: "schema registry on" in node.said())
+        return node, url
+
+    def test_it_applies_the_acls_of_the_anonymous_user_on_a_plaintext_broker(self):
+        node, url = self.open_registry({
+            "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+            "allow.everyone.if.no.acl.found": "true"})
+        self.assertEqual(run("acl", "add", "ANONYMOUS", "--operation=Write", "--topic=shop", bootstrap=node.bootstrap).code, 0)
+        self.assertEqual(ask(f"{url}/subjects/shop-value/versions", {"schema": AVRO})[0], 200)
+        self.assertEqual(ask(f"{url}/subjects/shop-value", method="DELETE")[0], 403)
+
+    def test_it_ignores_credentials_on_an_open_broker(self):
+        _, url = self.open_registry({})
+        self.assertEqual(ask(f"{url}/subjects", headers=basic("stranger")), (200, []))
+
+
 class OpenNode(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
