@@ -335,7 +335,6 @@ result<client::producer_options> worker_config::producer_options(const task_id& 
 
 result<client::consumer_options> worker_config::consumer_options(const task_id& of, const properties& connector) const {
   client::properties from = client_properties("consumer", connector);
-  from.try_emplace("auto.offset.reset", "earliest");
   from.try_emplace("group.id", fmt::format("connect-{}", of.connector));
   from.try_emplace("client.id", fmt::format("connector-consumer-{}", of.text()));
   from["enable.auto.commit"] = "false";

@@ -142,7 +142,7 @@ class Consume(WithFolder):
         self.ok("consume", "plain", "-g", "readers", "-o", "beginning", "-e")
         group, = self.ok("--output", "json", "group", "describe", "readers").json
         self.assertEqual([(p["committed"], p["end"]) for p in group["partitions"]], [(28, 28)])
-        for isolation in ((), ("--committed",)):
+        for isolation in ((), ("-X", "isolation.level=read_uncommitted")):
             words = ("consume", "plain", "-e", "-f", "%o\\n", *isolation)
             offsets = self.ok(*words).lines
             for count in (1, 2, 7, 27, 99):
@@ -150,7 +150,7 @@ class Consume(WithFolder):
 
     def test_a_group_continues_with_the_records_that_a_deletion_has_left(self):
         words = ("consume", "read", "-g", "readers", "-e")
-        self.assertEqual(self.ok(*words).lines, [])
+        self.assertEqual(self.ok(*words).lines, ["a", "b"])
         self.ok("produce", "read", stdin="c\nd\ne\n")
         self.ok("topic", "delete-records", "read", "0:3")
         done = self.ok(*words)
@@ -164,7 +164,7 @@ class Consume(WithFolder):
     def test_a_group_reads_an_added_partition_from_its_beginning(self):
         words = ("consume", "read", "-e", "-g")
         for group in ("readers", "skippers"):
-            self.assertEqual(self.ok(*words, group).lines, [])
+            self.assertEqual(self.ok(*words, group, "-o", "end").lines, [])
         self.ok("topic", "alter", "read", "-p", 2)
         self.ok("produce", "read", "-p", 1, stdin="c\n")
         self.assertEqual(self.ok(*words, "readers").lines, ["c"])
@@ -172,18 +172,17 @@ class Consume(WithFolder):
         self.assertEqual(done.lines, [])
         self.assertIn("none in its partition 1: skipping to its end", done.err)
 
-    def test_a_group_reports_the_records_that_it_skips_by_default(self):
-        words = ("consume", "read", "-e", "-g")
-        self.assertIn("has no offsets in 'read', so it skips", self.ok(*words, "readers").err)
-        self.assertEqual(self.ok(*words, "readers").err, "")
-        self.assertEqual(self.ok(*words, "skippers", "-o", "end").err, "")
+    def test_a_new_group_reads_the_existing_records_once(self):
+        done = [self.ok("consume", "read", "-e", "-g", "readers") for _ in range(2)]
+        self.assertEqual([(one.lines, one.err) for one in done], [(["a", "b"], ""), ([], "")])
 
     def test_a_new_group_commits_the_ends_of_all_partitions_before_it_reads(self):
         self.ok("topic", "alter", "read", "-p", 2)
         self.ok("produce", "read", "-p", 1, stdin="c\n")
         # The members share the partitions, and neither may take its own for one that was added.
         members = [subprocess.Popen([os.environ["MOLDAU_BIN"], "-b", self.broker.bootstrap, "consume", "read", "-g", "new",
-                                     "-X", "heartbeat.interval.ms=100"], stdout=subprocess.PIPE, text=True) for _ in range(2)]
+                                     "-o", "end", "-X", "heartbeat.interval.ms=100"], stdout=subprocess.PIPE, text=True)
+                   for _ in range(2)]
         for member in members:
             self.addCleanup(member.kill)
 

@@ -101,10 +101,6 @@ class Progress(WithBroker):
         out.seek(0)
         self.assertEqual(out.read(), "0\n1\n2\n3\n4\n")
 
-    def test_a_new_group_says_that_it_starts_at_the_end(self):
-        terminal = self.consume("-g", self.topic, out=self.file())
-        self.assertTrue(terminal.shows(r"has no offset in 1 of 1 partitions, and waits there for new records"))
-
     def test_consuming_for_ever_counts(self):
         terminal = self.consume(out=self.file())
         self.assertTrue(terminal.shows(r"consuming 5 records, \d+/s, 0 behind"))

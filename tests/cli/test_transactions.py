@@ -1,6 +1,9 @@
 """moldau transaction, on transactions that raw requests have left open."""
 
+import os
+import pty
 import struct
+import subprocess
 import time
 import unittest
 from typing import Any
@@ -52,7 +55,7 @@ class Transactions(WithBroker):
         return producer[0]
 
     def first_committed(self, topic: str) -> list[str]:
-        return self.ok("consume", topic, "-o", "beginning", "--count", 1, "-X", "isolation.level=read_committed").lines
+        return self.ok("consume", topic, "-o", "beginning", "--count", 1).lines
 
     def test_a_live_transaction_is_listed_described_and_aborted_by_its_id(self) -> None:
         producer = self.open_transaction("live", is_added=True)
@@ -72,6 +75,18 @@ class Transactions(WithBroker):
         self.assertIn("no transaction to abort", self.fails(1, "transaction", "abort", "live").err)
         fenced = self.ok("transaction", "fence", "live", "--output", "json").json[0]
         self.assertGreater(fenced["epoch"], described["epoch"])
+
+    def test_consume_tells_a_person_that_an_open_transaction_hides_records(self) -> None:
+        self.open_transaction("hides", is_added=True)
+        screen, terminal = pty.openpty()
+        self.addCleanup(os.close, screen)
+        self.addCleanup(os.close, terminal)
+        done = subprocess.run([os.environ["MOLDAU_BIN"], "-b", self.broker.bootstrap, "consume", "hides", "-e"],
+                              stdout=subprocess.PIPE, stderr=terminal, timeout=60)
+        self.assertEqual((done.returncode, done.stdout), (0, b""))
+        os.set_blocking(screen, False)
+        self.assertIn(b"an open transaction hides the records from offset 0 on", os.read(screen, 65536))
+        self.ok("transaction", "abort", "hides")
 
     def test_a_single_mirror_run_fails_until_it_has_the_records_behind_an_open_transaction(self) -> None:
         self.open_transaction("held", is_added=True)

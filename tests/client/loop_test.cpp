@@ -26,7 +26,6 @@ class ClientRecordLoop : public ::testing::Test {
   consumer make_consumer(consumer_options options = {}) {
     options.client.bootstrap_servers = cluster.bootstrap_servers();
     options.group_id = "g";
-    if (options.offset_reset == offset_reset::latest) options.offset_reset = offset_reset::earliest;
     auto made = consumer::make(std::move(options)).value();
     EXPECT_TRUE(made.assign(std::vector{first}).get());
     return made;

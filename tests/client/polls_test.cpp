@@ -209,7 +209,7 @@ TEST_F(ClientPolls, AFailureIsToldThoughThereIsMoreToRead) {
 
 TEST_F(ClientPolls, AnEndFromBeforeASeekIsNone) {
   append(first, "a");
-  auto c = consumer::make({.client = in.to_cluster()}).value();
+  auto c = consumer::make({.client = in.to_cluster(), .offset_reset = offset_reset::latest}).value();
   ASSERT_TRUE(wait(c.assign(std::vector{first})));
   // It stands at the end by now.
   in.simulator().run_for(3s);

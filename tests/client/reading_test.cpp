@@ -324,8 +324,8 @@ class ClientReadingTransactions : public ClientReading {
   }
 };
 
-TEST_F(ClientReadingTransactions, CommittedOnlyLeavesAbortedRecordsOutAndWaitsForOpenOnes) {
-  auto c = make_consumer({.isolation = isolation::read_committed});
+TEST_F(ClientReadingTransactions, ByDefaultAConsumerLeavesAbortedRecordsOutAndWaitsForOpenOnes) {
+  auto c = make_consumer();
   EXPECT_THAT(read(c, 3), ElementsAre("a", "c"));
   EXPECT_EQ(wait(c.position(first)).value(), offset(6));
   EXPECT_EQ(wait(c.end_offsets({first})).value().at(first), offset(6));
@@ -333,6 +333,13 @@ TEST_F(ClientReadingTransactions, CommittedOnlyLeavesAbortedRecordsOutAndWaitsFo
   ASSERT_TRUE(in.cluster().end_transaction(first, producer_id(3), true));
   EXPECT_THAT(read(c, 2), ElementsAre("d", "e"));
   EXPECT_EQ(wait(c.position(first)).value(), in.cluster().end_offset(first));
+  EXPECT_TRUE(wait(c.close()));
+}
+
+TEST_F(ClientReadingTransactions, ByDefaultANewGroupReadsTheExistingRecords) {
+  auto c = consumer::make({.client = in.to_cluster(), .group_id = "new"}).value();
+  ASSERT_TRUE(wait(c.subscribe({"t"})));
+  EXPECT_THAT(read(c, 2), ElementsAre("a", "c"));
   EXPECT_TRUE(wait(c.close()));
 }
 
@@ -369,7 +376,7 @@ TEST_F(ClientReadingTransactions, AbortedRecordsThatFillThePrefetchLeaveRoomForT
 }
 
 TEST_F(ClientReadingTransactions, WithoutIsolationAllRecordsComeButNoMarkers) {
-  auto c = make_consumer();
+  auto c = make_consumer({.isolation = isolation::read_uncommitted});
   EXPECT_THAT(read(c, 6), ElementsAre("a", "aborted", "c", "aborted too", "d", "e"));
   EXPECT_EQ(wait(c.end_offsets({first})).value().at(first), offset(8));
   EXPECT_TRUE(wait(c.close()));

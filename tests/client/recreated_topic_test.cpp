@@ -66,7 +66,7 @@ class ClientRecreatedTopic : public ::testing::Test {
 
   const topic_partition partition{"t", partition_id(0)};
   playground in;
-  consumer_options options{.group_id = "g", .auto_commit = false};
+  consumer_options options{.group_id = "g", .offset_reset = offset_reset::latest, .auto_commit = false};
 };
 
 class ClientRecreatedTopicWithCommitsByName : public ClientRecreatedTopic {

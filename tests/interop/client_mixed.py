@@ -198,7 +198,7 @@ def run_transactions(broker, programs, report):
     report.check("mixed: read_committed leaves out what was aborted", got == kept, f"{got[:8]} of {len(got)}")
     got = values("read_uncommitted")
     report.check("mixed: read_uncommitted shows everything", got == everything, f"{got[:8]} of {len(got)}")
-    for words, wanted in (((), everything), (("--committed",), kept)):
+    for words, wanted in (((), kept), (("--committed",), kept), (("-X", "isolation.level=read_uncommitted"), everything)):
         done = subprocess.run([os.environ["MOLDAU_BIN"], "-b", broker.bootstrap, "consume", "transactions", "-e", *words],
                               text=True, capture_output=True, timeout=60)
         report.check(f"mixed: moldau {' '.join(('consume', *words))}", done.stdout.splitlines() == wanted,

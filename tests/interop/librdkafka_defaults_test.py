@@ -21,7 +21,6 @@ ctypes.CDLL(confluent_kafka.cimpl.__file__).rd_kafka_conf_properties_show(stdout
 # librdkafka's and moldau's spellings of defaults that mean the same.
 EQUIVALENT = {
     "acks": ("-1", "all"),
-    "auto.offset.reset": ("largest", "latest"),
     "compression.lz4.level": ("-1", "9"),  # both choose the codec's usual level
     "compression.zstd.level": ("-1", "3"),
     "receive.buffer.bytes": ("0", "-1"),

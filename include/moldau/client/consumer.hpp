@@ -73,8 +73,8 @@ struct consumer_options {
   /// `partition.assignment.strategy`
   std::vector<std::shared_ptr<client::assignor>> assignors = {};
   /// Where to begin without a valid committed offset: earliest, latest, none (an error), or a duration ago such as
-  /// by_duration:PT1H. Default: latest. `auto.offset.reset`
-  client::offset_reset offset_reset = offset_reset::latest;
+  /// by_duration:PT1H. Default: earliest (Kafka's is latest, which skips records). `auto.offset.reset`
+  client::offset_reset offset_reset = offset_reset::earliest;
   /// With `by_duration`, in ms. Default: 0, which is as `latest`. `auto.offset.reset=by_duration:PT1H`
   std::int64_t offset_reset_duration_ms = 0;
   /// Whether positions are committed on the way. A poll says that what the one before brought is done with. So do
@@ -105,9 +105,9 @@ struct consumer_options {
   /// Fetched and not yet polled, in bytes; no more is asked for past it, so the answers on their way come on top.
   /// Default: 16777216. librdkafka's `queued.max.messages.kbytes`, in kibibytes
   std::size_t prefetch_bytes_max = 16 * 1024 * 1024;
-  /// With read_committed, records of open and aborted transactions aren't returned. Default: read_uncommitted.
-  /// `isolation.level`
-  client::isolation isolation = isolation::read_uncommitted;
+  /// With read_committed, records of open and aborted transactions aren't returned. Default: read_committed (Kafka's
+  /// is read_uncommitted). `isolation.level`
+  client::isolation isolation = isolation::read_committed;
   /// Whether each batch's checksum is compared. Default: true. `check.crcs`
   bool check_crcs = true;
   /// Where this consumer runs, so that the nearest replica serves it (KIP-392) and partitions near to it are given to

@@ -45,6 +45,9 @@ result<consumer_plan> plan_consumer(const arguments& given, const environment& s
     return usage_error("--from-beginning contradicts the property auto.offset.reset");
   }
   if (const auto level = given.value("isolation-level")) properties["isolation.level"] = *level;
+  // Kafka's defaults, which differ from the client's.
+  properties.try_emplace("auto.offset.reset", "latest");
+  properties.try_emplace("isolation.level", "read_uncommitted");
   if (given.has("partition")) properties.erase("group.id");
   const bool has_group = properties.contains("group.id");
   if (!has_group && !given.has("topic")) {

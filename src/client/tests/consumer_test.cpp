@@ -78,7 +78,7 @@ TEST_F(ConsumerInACluster, ReadsATopicThatWasMadeAnewFromItsStart) {
   to.metadata_max_age_ms = 500;
   for (const int seconds_without : {0, 5}) {
     SCOPED_TRACE(seconds_without);
-    auto c = consumer::make({.client = to, .group_id = "late"}).value();
+    auto c = consumer::make({.client = to, .group_id = "late", .offset_reset = offset_reset::latest}).value();
     ASSERT_TRUE(wait(c.subscribe({"t"})));
     poll(c, 1);
     // So that its position isn't the new topic's start anyway.
@@ -130,7 +130,9 @@ TEST_F(ConsumerInACluster, AsksForNewsOfItsTopicsWithAPauseWhateverTheirAge) {
 
 TEST_F(ConsumerInACluster, ALeaderOlderThanTheRecordsIsNotBelievedThatTheyAreGone) {
   for (const char* const value : {"0", "1"}) ASSERT_TRUE(cluster.append(first, {.value = value}));
-  auto c = consumer::make({.client = to, .group_id = "readers", .auto_commit = false}).value();
+  auto c =
+      consumer::make({.client = to, .group_id = "readers", .offset_reset = offset_reset::latest, .auto_commit = false})
+          .value();
   // Read from the next leader, of which the brokers that this consumer asks haven't heard.
   const std::map<topic_partition, committed_offset> read_by_others{
       {first, {.offset = offset(1), .leader_epoch = leader_epoch(3), .metadata = {}}}};

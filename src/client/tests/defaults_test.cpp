@@ -70,7 +70,7 @@ constexpr const char* of_producers = R"(
 constexpr const char* of_consumers = R"(
   allow.auto.create.topics true
   auto.commit.interval.ms 5000
-  auto.offset.reset latest
+! auto.offset.reset latest
   check.crcs true
   client.dns.lookup use_all_dns_ips
 ! client.id
@@ -90,7 +90,7 @@ constexpr const char* of_consumers = R"(
   group.remote.assignor null
   heartbeat.interval.ms 3000
 - interceptor.classes
-  isolation.level read_uncommitted
+! isolation.level read_uncommitted
 - key.deserializer
   max.partition.fetch.bytes 1048576
   max.poll.interval.ms 300000

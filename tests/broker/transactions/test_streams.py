@@ -71,7 +71,8 @@ class ExactlyOnce(TransactionTest):
         expected = sorted(f"{word}={count + 1}" for word in WORDS for count in range(len(rounds)))
         self.until("all words are counted", lambda: len(self.counted()) >= len(expected))
         self.assertEqual(self.counted(), expected)
-        written = len(run("consume", "counts", "-e", bootstrap=self.bootstrap).out.split())
+        written = len(run("consume", "counts", "-e", "-Xisolation.level=read_uncommitted",
+                          bootstrap=self.bootstrap).out.split())
         print(f"{len(expected)} counts are committed, and {written - len(expected)} more were aborted")
 
 

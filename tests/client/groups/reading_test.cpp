@@ -107,8 +107,8 @@ TEST_F(Reading, APositionPastTheEndIsResetOrAnError) {
   EXPECT_THAT(drain(strict), ElementsAre("e"));
 }
 
-TEST_F(Reading, ByDefaultOneWithoutACommitReadsWhatComesFromThenOn) {
-  reader& a = assigned([](consumer_options& options) { options.offset_reset = consumer_options().offset_reset; });
+TEST_F(Reading, WithLatestOneWithoutACommitReadsWhatComesFromThenOn) {
+  reader& a = assigned([](consumer_options& options) { options.offset_reset = offset_reset::latest; });
   EXPECT_THAT(drain(a), ElementsAre());
   produce("t", 0, {"f"});
   produce("t", 1, {"x"});
@@ -116,7 +116,7 @@ TEST_F(Reading, ByDefaultOneWithoutACommitReadsWhatComesFromThenOn) {
 
   reader& member = add_reader("member", [](consumer_options& options) {
     options.group_id = "other";
-    options.offset_reset = consumer_options().offset_reset;
+    options.offset_reset = offset_reset::latest;
   });
   member.subscribe({"t"});
   ASSERT_TRUE(until([&] { return member.owned.size() == 2; }));

@@ -46,7 +46,6 @@ class ChangedPrograms(ClusterCase):
     def application(self, build, value=None, **options):
         flow = ms.Builder()
         build(flow.stream(self.input, value=value))
-        # An at-least-once run would also read the records that a failed run has aborted in its repartition topic.
         return ms.Application(flow, self.name, self.cluster.bootstrap_servers, state_dir=self.folder,
                               guarantee="exactly_once", **options)
 

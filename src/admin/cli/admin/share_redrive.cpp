@@ -40,7 +40,10 @@ result<redrive_clients> read_redrive_options(const context& in, const std::strin
   given.try_emplace("max.poll.records", "2000");
   redrive_clients out;
   options_reader reader;
-  reader.read(given, out.jobs, {{"auto.offset.reset", "none"}, {"enable.auto.commit", "false"}});
+  // A dead letter names its job by offset, and an open transaction must not hide that job.
+  reader.read(
+      given, out.jobs,
+      {{"auto.offset.reset", "none"}, {"enable.auto.commit", "false"}, {"isolation.level", "read_uncommitted"}});
   reader.read(given, out.letters,
               {{"group.id", std::string(redrive_progress::group_prefix) + group},
                {"auto.offset.reset", "earliest"},

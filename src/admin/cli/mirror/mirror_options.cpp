@@ -15,8 +15,6 @@ result<client::properties> properties_of(const context& in, const std::string& s
 
 client::properties for_source(client::properties out) {
   out.erase("group.id");
-  // What a transaction hasn't committed can't be taken back at the destination.
-  out.try_emplace("isolation.level", "read_committed");
   return out;
 }
 

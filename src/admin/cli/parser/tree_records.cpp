@@ -76,7 +76,7 @@ void tree::add_consume() {
       "-o,--offset", consume_.from,
       "Where to start: beginning (default), end, an offset, -n for the last n records of each partition, or @time "
       "(ISO 8601, UTC by default, or milliseconds). "
-      "With --group: beginning or end (default), used only if the group has no committed offset");
+      "With --group: beginning or end, used only if the group has no committed offset");
   consume_app
       .add_option("--since", consume_.since,
                   "Only records from this time on: an age such as 90s, 10m, 1h or 7d, or a time as for --offset")
@@ -110,8 +110,10 @@ void tree::add_consume() {
                   "How values are written; counts are int64, and registry is Avro, Protobuf or JSON with a schema id")
       ->check(types)
       ->capture_default_str();
-  consume_app.add_flag("--committed", consume_.committed_only,
-                       "Read only committed records (isolation.level=read_committed)");
+  consume_app.add_flag(
+      "--committed", consume_.committed_only,
+      "Read only committed records. This is the default; -X isolation.level=read_uncommitted also reads open "
+      "and aborted transactions");
   add_registry_option(consume_app);
 }
 

@@ -211,22 +211,8 @@ result<std::vector<topic_partition>> chosen_partitions(client::consumer& consume
 }
 
 /// A member waits for its topics and its coordinator for ever: here they must answer once.
-result<void> join(client::consumer& consumer, const consume_arguments& told, bool starts_at_end_by_default,
-                  member_watch& member) {
+result<void> join(client::consumer& consumer, const consume_arguments& told, member_watch& member) {
   MOLDAU_TRY_ASSIGN(const auto partitions, chosen_partitions(consumer, told));
-  // Only a person needs the note, and scripts may check that standard error is empty.
-  const bool may_note = starts_at_end_by_default && io::is_terminal();
-  MOLDAU_TRY_ASSIGN(const auto committed, consumer.committed(may_note ? partitions : decltype(partitions){}).get());
-  std::set<std::string> known_topics;
-  for (const auto& [partition, at] : committed) known_topics.insert(partition.topic);
-  const auto at_end =
-      std::ranges::count_if(partitions, [&](const topic_partition& one) { return !known_topics.contains(one.topic); });
-  if (may_note && at_end > 0) {
-    io::note(
-        fmt::format("group {} has no offset in {} of {} partitions, and waits there for new records. To read "
-                    "the earlier ones, use a new group with -o beginning",
-                    *told.group, at_end, partitions.size()));
-  }
   member.set_first_partitions(partitions);
   return consumer.subscribe(told.topics, member.listener(consumer)).get();
 }
@@ -459,20 +445,14 @@ int consume(const context& in, const consume_arguments& told) {
   }
   properties->try_emplace("allow.auto.create.topics", "false");
   properties->try_emplace("fetch.max.bytes", bytes_within(in.timeout_ms));
-  if (told.committed_only) properties->try_emplace("isolation.level", "read_committed");
   if (told.group) (*properties)["group.id"] = *told.group;
-  const std::string from =
-      told.since ? "@" + show_timestamp(times->first_ms) : told.from.value_or(told.group ? "end" : "beginning");
+  const std::string from = told.since ? "@" + show_timestamp(times->first_ms) : told.from.value_or("beginning");
   if (told.group) {
     if (from != "beginning" && from != "earliest" && from != "end" && from != "latest") {
       return report_usage(
           "with --group, -o must be beginning or end: it says where to start if the group has no committed offset");
     }
   }
-  const bool has_own_reset = properties->contains("auto.offset.reset");
-  const bool starts_at_end_by_default = !told.from && !has_own_reset;
-  // A reader that retention has overtaken goes on with what is left. `member_watch` finds a new group's start.
-  properties->try_emplace("auto.offset.reset", "earliest");
   auto options = client::consumer_options::from_properties(*properties);
   if (!options) return report(options.error());
   note_silence(options->client, options->client.api_timeout_ms);
@@ -499,14 +479,12 @@ int consume(const context& in, const consume_arguments& told) {
   if (!consumer) return report(consumer.error());
   const waker::scope woken(wake, *consumer);
   skip_watch skips;
-  leader_watch leaders(*std::move(options), from, in.timeout_ms, skips);
-  member_watch::start start = member_watch::start::by_consumer;
-  if (!has_own_reset && (from == "end" || from == "latest"))
-    start = told.from ? member_watch::start::end : member_watch::start::end_of_new_topics;
+  leader_watch leaders(*options, from, in.timeout_ms, skips);
+  const member_watch::start start =
+      from == "end" || from == "latest" ? member_watch::start::end : member_watch::start::by_consumer;
   member_watch member(told.group.value_or(""), start, commits, in.timeout_ms);
   if (told.group) {
-    if (auto joined = join(*consumer, told, starts_at_end_by_default, member); !joined)
-      return report(in, joined.error());
+    if (auto joined = join(*consumer, told, member); !joined) return report(in, joined.error());
   } else {
     const auto partitions = chosen_partitions(*consumer, told);
     if (!partitions) return report(in, partitions.error());
@@ -517,6 +495,11 @@ int consume(const context& in, const consume_arguments& told) {
   static_cast<void>(io::flush_out());
   // A reader such as `head` that has seen enough is no failure.
   if (!done && done.error().code != errc::closed) return report(in, done.error(), "consuming");
+  // Only a person needs the note, and scripts may check that standard error is empty.
+  if (done && told.exit_at_end && !told.count && !interrupted && io::is_terminal() &&
+      options->isolation == client::isolation::read_committed) {
+    note_open_transactions(*consumer, options->client);
+  }
   if (out.untested_records() > 0) {
     io::note(
         fmt::format("the condition has failed for {} of the records, which were left out", out.untested_records()));

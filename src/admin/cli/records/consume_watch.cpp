@@ -39,6 +39,22 @@ result<void> seek_to_committed(client::consumer& consumer, const std::vector<top
 
 }  // namespace
 
+void note_open_transactions(client::consumer& consumer, const client::client_options& to_cluster) {
+  const auto assigned = consumer.assignment().get();
+  auto probe = client::consumer::make(
+      {.client = to_cluster, .isolation = client::isolation::read_uncommitted, .allow_auto_create_topics = false});
+  if (!assigned || !probe) return;
+  // In this order, a record that arrives between the two requests isn't taken for a hidden one.
+  const auto written = probe->end_offsets(*assigned).get();
+  const auto readable = consumer.end_offsets(*assigned).get();
+  if (!written || !readable) return;
+  for (const auto& [partition, end] : *readable) {
+    if (end >= written->at(partition)) continue;
+    return io::note(fmt::format("partition {} of '{}': an open transaction hides the records from offset {} on",
+                                partition.partition.value(), partition.topic, end.value()));
+  }
+}
+
 void skip_watch::expect(const topic_partition& partition, std::optional<offset> next) {
   expected_.erase(partition);
   if (next) expected_[partition] = *next;
@@ -92,22 +108,13 @@ result<void> member_watch::start_uncommitted(client::consumer& consumer, const s
   std::erase_if(partitions, [&](const topic_partition& one) { return committed.contains(one); });
   if (!committed.empty()) {
     for (const topic_partition& one : partitions) {
-      io::note(fmt::format("group '{}' has offsets in '{}', but none in its partition {}: {}", group_, topic,
-                           one.partition.value(),
-                           from_ == start::end ? "skipping to its end, as -o says" : "reading it from its beginning"));
+      io::note(
+          fmt::format("group '{}' has offsets in '{}', but none in its partition {}: skipping to its end, as -o says",
+                      group_, topic, one.partition.value()));
     }
-    return from_ == start::end && !partitions.empty() ? consumer.seek_to_end(std::move(partitions)).get()
-                                                      : result<void>();
+    return partitions.empty() ? result<void>() : consumer.seek_to_end(std::move(partitions)).get();
   }
-  const auto ends = consumer.end_offsets(all).get_for(leader_timeout);
-  const auto starts = ends ? consumer.beginning_offsets(std::move(all)).get_for(leader_timeout) : ends;
-  // A terminal has had a note at the start.
-  if (from_ == start::end_of_new_topics && !io::is_terminal() && (!starts || *starts != *ends)) {
-    io::note(
-        fmt::format("group '{}' has no offsets in '{}', so it skips the records that are there. -o beginning "
-                    "reads them in such a case, and -o end skips them without this note",
-                    group_, topic));
-  }
+  const auto ends = consumer.end_offsets(std::move(all)).get_for(leader_timeout);
   // A partition without a leader must not hold the others back.
   if (!ends) return consumer.seek_to_end(std::move(partitions)).get();
   for (const topic_partition& one : partitions) MOLDAU_TRY(consumer.seek(one, ends->at(one)).get());

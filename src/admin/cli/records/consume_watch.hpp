@@ -14,6 +14,9 @@
 /// Reports the skips and waits of `moldau consume`, about which the client says nothing.
 namespace moldau::cli {
 
+/// Names a partition of the consumer in which an open transaction hides the last records.
+void note_open_transactions(client::consumer& consumer, const client::client_options& to_cluster);
+
 /// Reports records that were deleted before they were read, and a position beyond a partition's end.
 class skip_watch {
  public:
@@ -29,11 +32,10 @@ class skip_watch {
 ///
 /// `auto.offset.reset` applies both to a partition without a committed offset and to one whose committed offset was
 /// deleted. With `latest`, the second would skip records that still exist. So the consumer has `earliest`, and this
-/// class moves partitions of the first kind to their end. By default it does so only in a topic that is new to the
-/// group. In any other, the partition was added since, and all its records are new.
+/// class moves partitions of the first kind to their end, if `-o end` asks for that.
 class member_watch {
  public:
-  enum class start : std::uint8_t { by_consumer, end_of_new_topics, end };
+  enum class start : std::uint8_t { by_consumer, end };
 
   member_watch(std::string group, start from, bool commits, std::int64_t timeout_ms);
 

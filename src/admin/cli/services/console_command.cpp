@@ -30,7 +30,6 @@ result<client::properties> console_consumer_properties(client::properties given)
       return fail(errc::invalid_argument, fmt::format("the console joins no group, so it takes no {}", name));
     }
   }
-  given.try_emplace("isolation.level", "read_committed");
   // A fetch that waits at the end of a partition would delay the next one.
   given.try_emplace("fetch.max.wait.ms", "10");
   given.try_emplace("fetch.max.bytes", "8388608");

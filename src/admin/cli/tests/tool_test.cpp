@@ -65,7 +65,7 @@ TEST(Consume, CommitsPastAMarkerThatComesAlone) {
       .append(first,
               {.value = "a", .producer_id = writer, .producer_epoch = producer_epoch(0), .is_transactional = true})
       .value();
-  const std::vector<std::string> words = {"consume", "t", "-g", "g", "-o", "beginning", "-e"};
+  const std::vector<std::string> words = {"consume", "t", "-g", "g", "-e", "-X", "isolation.level=read_uncommitted"};
   EXPECT_EQ(run_tool(cluster, words).out, "a\n");
   EXPECT_EQ(cluster.committed("g").at(first), offset(1));
   cluster.end_transaction(first, writer, true).value();
@@ -73,10 +73,24 @@ TEST(Consume, CommitsPastAMarkerThatComesAlone) {
   EXPECT_EQ(cluster.committed("g").at(first), cluster.end_offset(first));
 }
 
+TEST(Consume, PrintsOnlyCommittedRecordsByDefault) {
+  auto cluster = fake_broker::start({.topics = {{.name = "t"}}}).value();
+  const producer_id writer(7);
+  cluster
+      .append(
+          first,
+          {.value = "aborted", .producer_id = writer, .producer_epoch = producer_epoch(0), .is_transactional = true})
+      .value();
+  cluster.end_transaction(first, writer, false).value();
+  cluster.append(first, {.value = "kept"}).value();
+  EXPECT_EQ(run_tool(cluster, {"consume", "t", "-e"}).out, "kept\n");
+  EXPECT_EQ(run_tool(cluster, {"consume", "t", "-g", "new", "-e"}).out, "kept\n");
+}
+
 TEST(Consume, GoesOnFromWhereItsGroupBeganThoughNothingCameThen) {
   auto cluster = fake_broker::start({.topics = {{.name = "t"}}}).value();
   cluster.append(first, {.value = "old"}).value();
-  const std::vector<std::string> words = {"consume", "t", "-g", "g", "-e"};
+  const std::vector<std::string> words = {"consume", "t", "-g", "g", "-o", "end", "-e"};
   EXPECT_EQ(run_tool(cluster, words).out, "");
   cluster.append(first, {.value = "new"}).value();
   EXPECT_EQ(run_tool(cluster, words).out, "new\n");
