@@ -21,7 +21,7 @@ using copy::offset_map;
 /// A commit that timed out may still arrive after later ones.
 constexpr std::size_t remembered_offsets_max = 4;
 /// A day longer than the default of `offsets.retention.minutes`.
-constexpr std::int64_t group_record_retention_ms = 8LL * 24 * 60 * 60 * 1000;
+constexpr std::int64_t group_record_retention_ms = 366LL * 24 * 60 * 60 * 1000;
 
 /// Waits for the group's open transactions, but only for those with offsets in these partitions.
 rt::task<result<offset_map>> fetch_stable_offsets(site& at, const std::string& group, offset_map unstable) {

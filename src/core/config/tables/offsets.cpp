@@ -15,7 +15,7 @@ constexpr definition offsets_table[] = {
      "Bytes read at a time when a coordinator loads its partition."},
     {"offsets.retention.check.interval.ms", int64, "600000", at_least(1), high, read_only, built,
      "Milliseconds between checks for offsets that have expired."},
-    {"offsets.retention.minutes", int32, "10080", at_least(1), high, read_only, built,
+    {"offsets.retention.minutes", int32, "525600", at_least(1), high, read_only, built,
      "Minutes for which the offsets of an empty group are kept; unlike in Kafka, those of a Streams application stay "
      "as long as its changelogs."},
     {"offsets.topic.compression.codec", int32, "0", any, high, read_only, built,

@@ -57,6 +57,10 @@ TEST(Definitions, CarryKafkasDefaults) {
   EXPECT_EQ(shown("log.flush.ack"), "true");
 }
 
+TEST(Definitions, KeepTheOffsetsOfAnIdleGroupForAYear) {
+  EXPECT_EQ(shown("offsets.retention.minutes"), std::to_string(365 * 24 * 60));
+}
+
 TEST(Definitions, SayWhatMayChangeAtRunTime) {
   EXPECT_EQ(find_broker_definition("log.retention.ms")->update, update_mode::cluster_wide);
   EXPECT_EQ(find_broker_definition("log.retention.hours")->update, update_mode::read_only);
