@@ -151,7 +151,7 @@ groups:
           or (moldau_rest_dropped_records_total > 0 unless moldau_rest_dropped_records_total offset 15m)
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} has dropped records of HTTP producers; its log says why."
+          summary: "{{ $labels.instance }} has refused records of HTTP producers; its log says why."
       - alert: MoldauCertificateExpiring
         expr: moldau_certificate_left_seconds < moldau_certificate_notice_seconds
         for: 15m

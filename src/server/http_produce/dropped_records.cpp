@@ -31,7 +31,7 @@ void dropped_records::report(rt::world& world, const std::string& topic, std::sp
   drops.count->add(static_cast<std::uint64_t>(count));
   if (world.now() < drops.next_warning) return;
   drops.next_warning = world.now() + drop_warning_interval;
-  world.log().named("rest").warn("dropped {} of the {} records of an HTTP request for the topic {} ({} so far): {}",
+  world.log().named("rest").warn("refused {} of the {} records of an HTTP request for the topic {} ({} so far): {}",
                                  count, records.size(), topic, drops.count->value(),
                                  std::ranges::find_if(records, has_failed)->failure->message);
 }

@@ -121,6 +121,8 @@ struct record {
 
   /// Later steps pass over a record that has failed.
   std::optional<refusal> failure = {};
+  /// The record has failed, and is stored in the dead-letter topic instead.
+  bool is_dead_letter = false;
   delivery delivered = {};
 };
 

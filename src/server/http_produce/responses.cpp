@@ -108,7 +108,7 @@ http::response error_response(const refusal& why) {
           .body = values::to_json(value::map(failure_entries(why)))};
 }
 
-bool drops_records(const parsed_request& done) {
+bool has_refused_some_records(const parsed_request& done) {
   const auto may_pass_later = [](const record& one) { return one.failure && one.failure->status() >= 500; };
   const auto failed = static_cast<std::size_t>(std::ranges::count_if(done.records, has_failed));
   return (done.dialect == dialect::plain || done.dialect == dialect::v2) && failed > 0 &&
@@ -129,7 +129,11 @@ http::response produce_response(const parsed_request& done, std::string_view clu
     if (one.failure) out.status = std::max(out.status, one.failure->status());
   }
   // After any other status, a shipper would send the written records again.
-  if (drops_records(done)) out.status = 200;
+  if (has_refused_some_records(done)) {
+    const auto is_stored = [](const record& one) { return !one.failure || one.is_dead_letter; };
+    // The REST Proxy's clients read each record's report.
+    if (done.dialect == dialect::v2 || std::ranges::all_of(done.records, is_stored)) out.status = 200;
+  }
   if (done.dialect == dialect::v2) {
     out.content_type = "application/vnd.kafka.v2+json";
     out.body = v2_body(done.records);

@@ -23,6 +23,7 @@
 #include "server/broker/topic_view.hpp"
 #include "server/http_produce/bodies.hpp"
 #include "server/http_produce/cluster_users.hpp"
+#include "server/http_produce/dead_letters.hpp"
 #include "server/http_produce/responses.hpp"
 #include "server/http_produce/schemas.hpp"
 #include "server/http_produce/topic_checks.hpp"
@@ -253,9 +254,10 @@ rt::task<http::response> service::produce(const http::request& request, request_
   if (!is_v3 && std::ranges::all_of(parsed->records, has_failed)) {
     co_return nothing_written_response(*parsed, *parsed->records.front().failure);
   }
+  const bool keeps_dead_letters = parsed->dialect == dialect::plain;
   std::uint64_t bytes = wire::batch_layout::header_size;
   for (const record& one : parsed->records) {
-    if (!one.failure) bytes += batch_bytes(one) - wire::batch_layout::header_size;
+    if (!one.failure || keeps_dead_letters) bytes += batch_bytes(one) - wire::batch_layout::header_size;
   }
   if (const auto refused = co_await create_for_user(node_, topic, request, rights)) {
     http::response out = error_response(*refused);
@@ -265,8 +267,22 @@ rt::task<http::response> service::produce(const http::request& request, request_
   charge_quota(broker::quota_kind::produce, rights, bytes);
   count_for_user(rights, broker::user_measure::produced_bytes, bytes);
   audit_write(request, rights, topic);
+  if (keeps_dead_letters) {
+    // First, so that nothing is written if they can't be stored.
+    const auto refused =
+        co_await store_dead_letters(node_, *options_.writer, topic, parsed->records, options_.request_bytes_max);
+    if (refused) co_return nothing_written_response(*parsed, *refused);
+  }
   co_await options_.writer->write(topic, parsed->records);
-  if (drops_records(*parsed)) dropped_.report(world, topic, parsed->records);
+  if (has_refused_some_records(*parsed)) {
+    // The topic's leader may have refused more.
+    if (keeps_dead_letters) {
+      const auto refused =
+          co_await store_dead_letters(node_, *options_.writer, topic, parsed->records, options_.request_bytes_max);
+      if (refused) co_return error_response({refused->code, refused->message + " The other records are written."});
+    }
+    dropped_.report(world, topic, parsed->records);
+  }
   co_return time.measure([&] { return produce_response(*parsed, node_.cluster_id()); });
 }
 

@@ -157,7 +157,7 @@ tests:
         eval_time: 65m
         exp_alerts:
           - exp_labels: {severity: warning, job: moldau, instance: a, topic: t}
-            exp_annotations: {summary: "a has dropped records of HTTP producers; its log says why."}
+            exp_annotations: {summary: "a has refused records of HTTP producers; its log says why."}
       - alertname: MoldauHttpProducersFailing
         eval_time: 70m
         exp_alerts:

@@ -222,7 +222,25 @@ class OpenNode(unittest.TestCase):
         for topic, count, first in (("small", 2, 3), ("smaller", 1, 2)):
             self.assertIn(f'\nmoldau_rest_dropped_records_total{{topic="{topic}"}} {count}\n',
                           self.node.http_get("/metrics")[1])
-            self.assertIn(f"dropped 1 of the {first} records of an HTTP request for the topic {topic} ", self.node.said())
+            self.assertIn(f"refused 1 of the {first} records of an HTTP request for the topic {topic} ", self.node.said())
+
+    def test_a_refused_line_is_stored_as_a_dead_letter(self):
+        long = "x" * 2_000_000
+        status, *reports = ask(f"{self.url}/topics/logs/lines?key=web", f"a\n{long}\nb".encode())
+        self.assertEqual((status, [one.get("error_code") for one in reports]), (200, [None, 413, None]))
+        self.assertIn("stored in the topic http-dlq.logs", reports[1]["message"])
+        self.assertEqual([one["value"] for one in records_of(self.node, "logs")], ["a", "b"])
+        letter, = records_of(self.node, "http-dlq.logs")
+        headers = dict(letter["headers"])
+        self.assertEqual((letter["key"], letter["value"] == long, headers["__http.errors.topic"]), ("web", True, "logs"))
+        self.assertIn("max.message.bytes", headers["__http.errors.message"])
+
+    def test_nothing_is_written_if_a_dead_letter_cannot_be_stored(self):
+        self.tool("topic", "create", "narrow", "http-dlq.narrow", "-c", "max.message.bytes=1000")
+        status, refusal = ask(f"{self.url}/topics/narrow/lines", b"a\n" + b"x" * 2000)
+        self.assertEqual(status, 422)
+        self.assertIn("can't be stored in the topic http-dlq.narrow", refusal["message"])
+        self.assertEqual(records_of(self.node, "narrow"), [])
 
     def test_concurrent_batches_with_a_large_header_are_written_whole_or_not_at_all(self):
         self.tool("topic", "create", "wide", "-p", 1)
