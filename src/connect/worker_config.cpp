@@ -62,8 +62,10 @@ void add_common(config_definition& to) {
                 .doc = "The header converter of connectors that name none; its settings follow this prefix"});
   to.push_back({.name = "listeners",
                 .type = config_type::list,
-                .default_value = "http://:8083",
-                .doc = "The http:// or https:// addresses of the REST API; an empty host is every address"});
+                .default_value = "http://localhost:8083",
+                .doc = "The http:// or https:// addresses of the REST API; an empty host is every address. The default "
+                       "is http://:8083 "
+                       "with a login, with another rest.advertised.host.name, and in the container image"});
   to.push_back({.name = "admin.listeners",
                 .type = config_type::list,
                 .doc = "Addresses that serve /admin instead of the other listeners; an empty list disables it"});
@@ -333,7 +335,6 @@ result<client::producer_options> worker_config::producer_options(const task_id& 
 
 result<client::consumer_options> worker_config::consumer_options(const task_id& of, const properties& connector) const {
   client::properties from = client_properties("consumer", connector);
-  from.try_emplace("auto.offset.reset", "earliest");
   from.try_emplace("group.id", fmt::format("connect-{}", of.connector));
   from.try_emplace("client.id", fmt::format("connector-consumer-{}", of.text()));
   from["enable.auto.commit"] = "false";

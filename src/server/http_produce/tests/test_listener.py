@@ -49,6 +49,39 @@ def records_of(node, topic):
     return [json.loads(line) for line in run("consume", topic, "-e", "--json", bootstrap=node.bootstrap).lines]
 
 
+class RegistryByDefault(unittest.TestCase):
+    def setUp(self):
+        self.folder = Path(self.enterContext(tempfile.TemporaryDirectory(prefix="moldau-rest-")))
+
+    def test_it_needs_a_login_and_rights_on_a_secured_broker(self):
+        cluster = SecuredNode(self.folder, self.addCleanup, {"moldau.schema.registry.acls.enable": None})
+        ClusterTest.until("the port is open", lambda: "HTTP producers on" in cluster.node.said())
+        cluster.add_user("ann")
+        cluster.allow("ann", "Write", "--topic", "shop")
+        subject = f"{cluster.registry_url}/subjects/shop-value"
+        self.assertEqual(ask(f"{subject}/versions", {"schema": AVRO}, headers=basic("ann"))[0], 200)
+        self.assertEqual([ask(subject, headers=login, method="DELETE")[0] for login in ({}, basic("ann"))], [401, 403])
+
+    def open_registry(self, properties):
+        *ports, registry = free_ports(3)
+        url = f"http://127.0.0.1:{registry}"
+        node = self.enterContext(Node("moldau", self.folder, {"moldau.schema.registry.listener": url, **properties}, ports))
+        ClusterTest.until("the port is open", lambda: "schema registry on" in node.said())
+        return node, url
+
+    def test_it_applies_the_acls_of_the_anonymous_user_on_a_plaintext_broker(self):
+        node, url = self.open_registry({
+            "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+            "allow.everyone.if.no.acl.found": "true"})
+        self.assertEqual(run("acl", "add", "ANONYMOUS", "--operation=Write", "--topic=shop", bootstrap=node.bootstrap).code, 0)
+        self.assertEqual(ask(f"{url}/subjects/shop-value/versions", {"schema": AVRO})[0], 200)
+        self.assertEqual(ask(f"{url}/subjects/shop-value", method="DELETE")[0], 403)
+
+    def test_it_ignores_credentials_on_an_open_broker(self):
+        _, url = self.open_registry({})
+        self.assertEqual(ask(f"{url}/subjects", headers=basic("stranger")), (200, []))
+
+
 class OpenNode(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
@@ -189,7 +222,25 @@ class OpenNode(unittest.TestCase):
         for topic, count, first in (("small", 2, 3), ("smaller", 1, 2)):
             self.assertIn(f'\nmoldau_rest_dropped_records_total{{topic="{topic}"}} {count}\n',
                           self.node.http_get("/metrics")[1])
-            self.assertIn(f"dropped 1 of the {first} records of an HTTP request for the topic {topic} ", self.node.said())
+            self.assertIn(f"refused 1 of the {first} records of an HTTP request for the topic {topic} ", self.node.said())
+
+    def test_a_refused_line_is_stored_as_a_dead_letter(self):
+        long = "x" * 2_000_000
+        status, *reports = ask(f"{self.url}/topics/logs/lines?key=web", f"a\n{long}\nb".encode())
+        self.assertEqual((status, [one.get("error_code") for one in reports]), (200, [None, 413, None]))
+        self.assertIn("stored in the topic http-dlq.logs", reports[1]["message"])
+        self.assertEqual([one["value"] for one in records_of(self.node, "logs")], ["a", "b"])
+        letter, = records_of(self.node, "http-dlq.logs")
+        headers = dict(letter["headers"])
+        self.assertEqual((letter["key"], letter["value"] == long, headers["__http.errors.topic"]), ("web", True, "logs"))
+        self.assertIn("max.message.bytes", headers["__http.errors.message"])
+
+    def test_nothing_is_written_if_a_dead_letter_cannot_be_stored(self):
+        self.tool("topic", "create", "narrow", "http-dlq.narrow", "-c", "max.message.bytes=1000")
+        status, refusal = ask(f"{self.url}/topics/narrow/lines", b"a\n" + b"x" * 2000)
+        self.assertEqual(status, 422)
+        self.assertIn("can't be stored in the topic http-dlq.narrow", refusal["message"])
+        self.assertEqual(records_of(self.node, "narrow"), [])
 
     def test_concurrent_batches_with_a_large_header_are_written_whole_or_not_at_all(self):
         self.tool("topic", "create", "wide", "-p", 1)
