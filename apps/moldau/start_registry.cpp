@@ -54,10 +54,11 @@ registry::topic_options registry_topic(broker::node& node, const config::broker_
       config::equal_ignoring_case(config.string("sasl.mechanism.inter.broker.protocol"), "GSSAPI");
   rt::endpoint own = config::uses_tls(configured->protocol) || uses_kerberos ? advertised : listener->bound;
   if (is_every_address(own.host)) own.host = "localhost";
-  const std::int32_t replicas = config.int32("moldau.schema.registry.replication.factor");
+  std::int32_t replicas = config.int32("moldau.schema.registry.replication.factor");
+  if (replicas == 0 && config.is_set("offsets.topic.replication.factor"))
+    replicas = config.int32("offsets.topic.replication.factor");
   return {.name = config.string("moldau.schema.registry.topic"),
-          .replication_factor =
-              static_cast<std::int16_t>(replicas > 0 ? replicas : config.int32("offsets.topic.replication.factor")),
+          .replication_factor = static_cast<std::int16_t>(replicas),
           .bootstrap = advertised,
           .connect = [&node, advertised, own](const rt::endpoint& to, peer::connection_options options) {
             return node.connections()->open(node.main_world(), broker::node_role::broker, to == advertised ? own : to,

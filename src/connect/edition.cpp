@@ -153,10 +153,6 @@ config_definition opt_in_keys() {
            "Whether masks reach nested fields, and a task fails if one provably matches nothing.")};
 }
 
-bool worker_has_edition(const worker_config& worker) {
-  return has_edition(worker, {});
-}
-
 properties edition_defaults(const worker_config& worker, const plugin& type, const properties& config) {
   properties out;
   for (const edition_default& one : find_defaults(worker, type, config)) out.emplace(one.name, one.value);

@@ -15,9 +15,6 @@ namespace moldau::connect {
 /// That key and the others in data/opt_in_settings.hpp.
 [[nodiscard]] config_definition opt_in_keys();
 
-/// For the defaults of the worker itself.
-[[nodiscard]] bool worker_has_edition(const worker_config& worker);
-
 /// The settings that the edition of a connector, or else of its worker, adds to `config`.
 [[nodiscard]] properties edition_defaults(const worker_config& worker, const plugin& type, const properties& config);
 [[nodiscard]] properties with_edition(const worker_config& worker, const plugin& type, properties config);

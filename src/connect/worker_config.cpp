@@ -156,8 +156,8 @@ void add_distributed(config_definition& to) {
     to.push_back({.name = fmt::format("{}.storage.replication.factor", one.name),
                   .type = config_type::int16,
                   .default_value = "3",
-                  .doc = fmt::format("Replicas of the {} topic when it is created; -1: the broker's default. In "
-                                     "edition 2027, the default is lower if there are fewer brokers",
+                  .doc = fmt::format("Replicas of the {} topic when it is created; -1: the broker's default, which "
+                                     "also applies if this isn't set and the cluster has fewer than three brokers",
                                      one.name)});
     if (one.partitions.empty()) continue;
     to.push_back(

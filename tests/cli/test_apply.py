@@ -501,6 +501,10 @@ class Rebalances(unittest.TestCase):
 class Clusters(ClusterTest):
     def test_every_broker_shows_the_changes_at_once(self):
         nodes = self.nodes(3, WITH_ACLS)
+        # The topic then gets a minimum of its own, which is no difference from the file.
+        for node in nodes:
+            del node.properties["min.insync.replicas"]
+            node.write_config()
         self.start_all(nodes)
         for count in (1, 2):
             files = to_yaml(resource("Topic", "a", partitions=count, replicas=3, config={"retention.ms": count}),
@@ -508,6 +512,7 @@ class Clusters(ClusterTest):
             self.tool(nodes[0], "apply", "-", stdin=files)
             for node in nodes:
                 self.tool(node, "diff", "-", stdin=files)
+        self.assertRegex(self.tool(nodes[0], "config", "describe", "topic", "a").out, r"min.insync.replicas +2 ")
 
     def test_two_thousand_topics_exceed_no_requests_limit(self):
         broker = self.broker_on(self.folder).start()

@@ -30,7 +30,7 @@ constexpr rt::duration revival_limit = 10min;
 /// How often it is looked who leads.
 constexpr rt::duration watch_interval = 20ms;
 
-std::string properties_of(std::size_t number, bool is_broker, std::string_view voters, std::string_view more) {
+std::string properties_of(std::size_t number, bool is_broker, std::string_view voters) {
   const auto by_role = [&](const std::string& of_broker, const std::string& of_controller) {
     if (!is_broker) return of_controller;
     return number <= controllers ? of_broker + "," + of_controller : of_broker;
@@ -44,23 +44,28 @@ advertised.listeners={3}
 controller.listener.names=CONTROLLER
 controller.quorum.voters={4}
 log.dirs=/data
-default.replication.factor=3
-min.insync.replicas=2
-offsets.topic.replication.factor=3
-offsets.topic.num.partitions={6}
-replica.lag.time.max.ms=10000
-replica.fetch.wait.max.ms=500
 moldau.admin.port=-1
-moldau.log.journal.bytes={7}
-moldau.replica.fetch.ahead.min.bytes={8}
-{5})",
+)",
       number, by_role("broker", "controller"), by_role("PLAINTEXT://:9092", "CONTROLLER://:9093"),
       by_role(fmt::format("PLAINTEXT://broker-{}:9092", number), fmt::format("CONTROLLER://broker-{}:9093", number)),
-      voters, more, broker_group::offsets_partitions,
-      // Small enough to be created soon, to grow, to wrap and to fill up.
-      65'536 << (number % 3),
-      // The records are small. One of the brokers alternates between fetching ahead and waiting.
-      number % 3 == 1 ? 200 : 0);
+      voters);
+}
+
+std::string tuning_of(std::size_t number) {
+  return fmt::format(R"(default.replication.factor=3
+min.insync.replicas=2
+offsets.topic.replication.factor=3
+offsets.topic.num.partitions={}
+replica.lag.time.max.ms=10000
+replica.fetch.wait.max.ms=500
+moldau.log.journal.bytes={}
+moldau.replica.fetch.ahead.min.bytes={}
+)",
+                     broker_group::offsets_partitions,
+                     // Small enough to be created soon, to grow, to wrap and to fill up.
+                     65'536 << (number % 3),
+                     // The records are small. One of the brokers alternates between fetching ahead and waiting.
+                     number % 3 == 1 ? 200 : 0);
 }
 
 /// Ends early if the log can't be read or is gone. `find_log` is called before each read, since a move may remove it.
@@ -83,7 +88,7 @@ rt::task<std::string> read_batches(std::function<storage::log*()> find_log, offs
 }  // namespace
 
 broker_group::broker_group(sim::simulator& world, std::size_t size, std::string_view properties, verdict& out,
-                           controller_roles roles)
+                           controller_roles roles, node_tuning tuning)
     : world_(world), out_(out), roles_(roles) {
   std::string voters;
   for (std::size_t i = 1; i <= std::min(size, controllers); ++i) {
@@ -91,7 +96,8 @@ broker_group::broker_group(sim::simulator& world, std::size_t size, std::string_
   }
   for (std::size_t i = 1; i <= size; ++i) {
     sim::host& on = world_.add_host(fmt::format("broker-{}", i), 2);
-    properties_.push_back(properties_of(i, is_broker(i - 1), voters, properties));
+    properties_.push_back(fmt::format("{}{}{}", properties_of(i, is_broker(i - 1), voters),
+                                      tuning == node_tuning::for_tests ? tuning_of(i) : "", properties));
     brokers_.push_back(std::make_unique<broker_process>(on, properties_.back()));
     if (is_broker(i - 1)) addresses_.push_back(fmt::format("broker-{}:9092", i));
   }

@@ -33,6 +33,9 @@ namespace moldau::scenarios {
 /// Whether the controllers of a `broker_group` are brokers too.
 enum class controller_roles : std::uint8_t { combined, dedicated };
 
+/// Whether the nodes of a `broker_group` get the usual properties of tests, or only those that a node can't do without.
+enum class node_tuning : std::uint8_t { for_tests, none };
+
 /// Several whole nodes in one cluster. The first three are its controllers; the node at index `i` has the id `i + 1`.
 class broker_group {
  public:
@@ -40,7 +43,7 @@ class broker_group {
   static constexpr std::int32_t offsets_partitions = 2;
 
   broker_group(testing::sim::simulator& world, std::size_t size, std::string_view properties, verdict& out,
-               controller_roles roles = controller_roles::combined);
+               controller_roles roles = controller_roles::combined, node_tuning tuning = node_tuning::for_tests);
 
   [[nodiscard]] std::size_t size() const { return brokers_.size(); }
   [[nodiscard]] broker_process& at(std::size_t i) { return *brokers_[i]; }

@@ -25,6 +25,7 @@ replica.lag.time.max.ms=4000
 replica.selector.class=org.apache.kafka.common.replica.RackAwareReplicaSelector
 offsets.topic.replication.factor=3
 offsets.topic.num.partitions=1
+min.insync.replicas=1
 group.initial.rebalance.delay.ms=0
 group.min.session.timeout.ms=1000
 moldau.admin.port=-1

@@ -10,6 +10,7 @@
 
 #include "admin/copy/applier.hpp"
 #include "admin/copy/reader.hpp"
+#include "core/config/topic_config.hpp"
 #include "core/config/topic_rules.hpp"
 
 namespace moldau::backup {
@@ -116,8 +117,14 @@ result<void> restore_topic_settings(const surroundings& with, const restore_plan
   for (const auto& [name, changes] : plan.topics)
     MOLDAU_TRY(change_topic_settings(with, name, cluster.topics.at(name), changes.settings));
   with.note_all(plan.reports);
-  for (const auto& [name, topic] : backup.topics)
-    note_expired_records(with, name, topic, planner.source.topics.at(name));
+  for (const auto& [name, topic] : backup.topics) {
+    const auto planned = plan.topics.find(name);
+    const bool gets_own_retention =
+        planned != plan.topics.end() &&
+        std::ranges::count(planned->second.settings, "retention.ms", &client::config_change::name) > 0;
+    if (gets_own_retention || cluster.topics.at(name).setting(std::string(config::keep_old_records_property)) != "true")
+      note_expired_records(with, name, topic, planner.source.topics.at(name));
+  }
   return {};
 }
 

@@ -9,6 +9,7 @@
 
 #include "admin/copy/messages.hpp"
 #include "core/config/definition.hpp"
+#include "core/config/topic_config.hpp"
 #include "core/config/value.hpp"
 
 namespace moldau::copy {
@@ -85,7 +86,7 @@ setting_table choose_mirrored_settings(const topic_facts& source, std::vector<st
   return out;
 }
 
-/// Sets the wanted values, and removes all other settings of the copy apart from its throttles.
+/// Sets the wanted values, and removes all other settings of the copy apart from its throttles and automatic ones.
 std::vector<client::config_change> diff_settings(const setting_table& wanted, const topic_facts& copy) {
   std::vector<client::config_change> out;
   for (const auto& [name, setting] : wanted) {
@@ -97,6 +98,7 @@ std::vector<client::config_change> diff_settings(const setting_table& wanted, co
     out.push_back({.name = name, .value = setting.value});
   }
   for (const auto& [name, setting] : copy.settings) {
+    if (config::is_automatic_setting(name, setting.value, copy.replicas)) continue;
     if (setting.is_own && !wanted.contains(name) && !name.ends_with(".throttled.replicas"))
       out.push_back({.name = name, .what = client::config_change::operation::remove});
   }

@@ -14,6 +14,7 @@
 #include "connect/references.hpp"
 #include "connect/url_secrets.hpp"
 #include "core/base/assert.hpp"
+#include "core/config/topic_config.hpp"
 #include "core/config/value.hpp"
 
 namespace moldau::manifest {
@@ -155,6 +156,7 @@ struct planner {
     for (const auto& [setting, value] : now.config) {
       // A mirror also sets the values that its source inherits.
       if (wanted.config.contains(setting) || is_throttle(setting) || now.is_mirrored) continue;
+      if (config::is_automatic_setting(setting, value, static_cast<std::size_t>(now.replicas))) continue;
       changes.push_back({.name = setting, .what = client::config_change::operation::remove});
       details.push_back(fmt::format("- {}: {}", setting, value));
     }

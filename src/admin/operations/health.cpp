@@ -194,7 +194,11 @@ broker_findings judge_broker(broker_id broker, const std::vector<client::log_dir
 
 void add_group_warning(const std::vector<client::config_entry>& settings, std::size_t brokers,
                        std::vector<std::string>& warnings) {
-  const auto replicas = find_number(settings, "offsets.topic.replication.factor");
+  constexpr std::string_view property = "offsets.topic.replication.factor";
+  // By default, the topic fits the cluster.
+  const auto entry = std::ranges::find(settings, property, &client::config_entry::name);
+  if (entry == settings.end() || entry->source == client::config_source::default_value) return;
+  const auto replicas = find_number(settings, property);
   if (!replicas || std::cmp_less_equal(*replicas, brokers)) return;
   std::string warning = fmt::format(
       "consumer groups don't work: offsets.topic.replication.factor is {}, but the cluster has {} {}. Lower it, or "

@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "connect/await.hpp"
-#include "connect/edition.hpp"
 #include "connect/tasks/chain.hpp"
 
 namespace moldau::connect {
@@ -45,17 +44,18 @@ rt::task<result<void>> topic_log::make_topic() {
   }
   wanted.configs["cleanup.policy"] = "compact";
   MOLDAU_CO_TRY_ASSIGN(auto made, co_await on_home(in_.home, in_.admin.create_topics({wanted})));
-  const bool follows_cluster =
-      worker_has_edition(in_.config) && !in_.config.is_given(fmt::format("{}.storage.replication.factor", in_.role));
-  while (follows_cluster && wanted.replication_factor > 1 && !made.at(topic_) &&
-         made.at(topic_).error().code == errc::invalid_replication_factor) {
-    --wanted.replication_factor;
+  const bool fits_cluster =
+      wanted.replication_factor > 1 && !in_.config.is_given(fmt::format("{}.storage.replication.factor", in_.role));
+  if (fits_cluster && !made.at(topic_) && made.at(topic_).error().code == errc::invalid_replication_factor) {
+    // Only the controller knows whether more brokers are about to start.
+    wanted.replication_factor = -1;
     MOLDAU_CO_TRY_ASSIGN(made, co_await on_home(in_.home, in_.admin.create_topics({wanted})));
-    if (made.at(topic_)) {
-      in_.home.log().named("connect").warn(
-          "the topic {} has the replication factor {}, because the cluster has no more brokers", topic_,
-          wanted.replication_factor);
-    }
+  }
+  const rt::time_point deadline = in_.home.now() + std::chrono::minutes(1);
+  while (!made.at(topic_) && made.at(topic_).error().code == errc::leader_not_available && in_.home.now() < deadline) {
+    // The cluster is waiting for its other brokers.
+    co_await in_.home.sleep_for(std::chrono::seconds(1));
+    MOLDAU_CO_TRY_ASSIGN(made, co_await on_home(in_.home, in_.admin.create_topics({wanted})));
   }
   const auto& outcome = made.at(topic_);
   if (outcome) co_return result<void>();

@@ -49,17 +49,10 @@ result<void> ensure_dead_letter_topic(const environment& env, task_status& statu
       .partitions = 1,
       .replication_factor = static_cast<std::int16_t>(with.has(factor) ? with.integer(factor) : 3)};
   auto made = ensure_topic(env, status, wanted);
-  while (!made && made.error().code == errc::invalid_replication_factor && !with.has(factor) &&
-         wanted.replication_factor > 1) {
-    --wanted.replication_factor;
-    made = ensure_topic(env, status, wanted);
-    if (!made) continue;
-    env.say(
-        severity::info,
-        fmt::format("the dead-letter topic {} has the replication factor {}, because the cluster has no more brokers",
-                    name, wanted.replication_factor));
-  }
-  return made;
+  if (made || made.error().code != errc::invalid_replication_factor || with.has(factor)) return made;
+  // Only the controller knows whether more brokers are about to start.
+  wanted.replication_factor = -1;
+  return ensure_topic(env, status, wanted);
 }
 
 std::string record_origin(const handled_record& of) {

@@ -113,6 +113,10 @@ class broker_config {
 
   /// Where `name`'s value comes from, synonyms considered.
   [[nodiscard]] origin origin_of(std::string_view name) const;
+  /// Whether the value comes from anywhere but the default.
+  [[nodiscard]] bool is_set(std::string_view name) const {
+    return origin_of(name).source != config_source::default_value;
+  }
 
   [[nodiscard]] broker_id node_id() const { return node_id_; }
   [[nodiscard]] bool is_broker() const { return broker_role_; }

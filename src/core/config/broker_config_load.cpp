@@ -25,11 +25,6 @@ constexpr std::pair<std::string_view, std::string_view> standalone_settings[] = 
     {"controller.listener.names", "CONTROLLER"},
     {"controller.quorum.bootstrap.servers", "127.0.0.1:9093"},
     {"log.dirs", "./moldau-data"},
-    {"offsets.topic.replication.factor", "1"},
-    {"transaction.state.log.replication.factor", "1"},
-    {"transaction.state.log.min.isr", "1"},
-    {"share.coordinator.state.topic.replication.factor", "1"},
-    {"share.coordinator.state.topic.min.isr", "1"},
     {"group.initial.rebalance.delay.ms", "0"},
 };
 

@@ -108,6 +108,7 @@ topic_config effective_topic_config(const broker_config& broker, const settings&
   out.preallocate = in.boolean("preallocate");
   out.retention_bytes = in.int64("retention.bytes");
   out.retention_ms = in.int64("retention.ms");
+  out.keeps_old_records = broker.boolean(keep_old_records_property) && !overrides.contains("retention.ms");
   const bool has_internal_size = std::holds_alternative<std::int64_t>(in.get("internal.segment.bytes"));
   out.segment_bytes = in.int32(has_internal_size ? "internal.segment.bytes" : "segment.bytes");
   out.segment_index_bytes = in.int32("segment.index.bytes");
@@ -175,6 +176,16 @@ std::vector<described_config> describe_topic(const broker_config& broker, const 
     }
     if (!entry.synonyms.empty()) entry.source = entry.synonyms.front().source;
     out.push_back(std::move(entry));
+  }
+  if (const topic_config topic = effective_topic_config(broker, overrides);
+      topic.keeps_old_records && topic.cleanup_delete && topic.retention_ms >= 0) {
+    const auto next = std::ranges::find_if(out, [](const auto& one) { return one.name > keep_old_records_property; });
+    out.insert(next, {.name = std::string(keep_old_records_property),
+                      .value = "true",
+                      .read_only = true,
+                      .type = static_cast<std::int8_t>(value_type::boolean),
+                      .doc = "Records that arrive already expired stay for retention.ms.",
+                      .synonyms = {}});
   }
   for (const auto& [name, text] : overrides) {
     if (find_topic_definition(name) != nullptr) continue;

@@ -48,6 +48,8 @@ struct topic_config {
   std::int64_t retention_bytes = -1;
   /// -1: no bound.
   std::int64_t retention_ms = 604'800'000;
+  /// Whether records that arrive already expired stay for `retention_ms`.
+  bool keeps_old_records = true;
   std::int32_t segment_bytes = 1'073'741'824;
   std::int32_t segment_index_bytes = 10'485'760;
   std::int64_t segment_jitter_ms = 0;
@@ -56,6 +58,15 @@ struct topic_config {
 
   friend bool operator==(const topic_config&, const topic_config&) = default;
 };
+
+/// Whether the controller may have given a topic this setting at its creation. A tool that makes a topic's settings
+/// equal to a list leaves it, or the second run would make the topic less safe.
+[[nodiscard]] constexpr bool is_automatic_setting(std::string_view name, std::string_view value, std::size_t replicas) {
+  return name == "min.insync.replicas" && value == "2" && replicas >= 3;
+}
+
+/// A broker's property. A topic to which it applies lists it as a read-only setting, so that writers can tell.
+inline constexpr std::string_view keep_old_records_property = "moldau.log.keep.old.records";
 
 /// What is in effect for a topic: its own settings over the broker's, over the defaults.
 ///

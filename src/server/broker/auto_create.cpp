@@ -8,6 +8,7 @@
 #include "server/broker/forwarding.hpp"
 #include "server/broker/replication/role_waits.hpp"
 #include "server/broker/shard.hpp"
+#include "server/metadata/replica_count.hpp"
 
 namespace moldau::broker {
 namespace {
@@ -17,50 +18,64 @@ using wire::protocol::create_topics_request;
 /// CreateTopics' way to ask for the controller's default.
 constexpr std::int32_t by_default = -1;
 
-create_topics_request::creatable_topic wanted_topic(std::string_view name, const config::broker_config& config,
-                                                    wire::arena& arena) {
+/// The broker names the number itself, because an Apache Kafka controller would choose one replica.
+result<std::int16_t> choose_internal_replicas(const shard& at, std::string_view property) {
+  constexpr std::string_view of_offsets = "offsets.topic.replication.factor";
+  const config::broker_config& config = at.config();
+  if (config.is_set(property)) return static_cast<std::int16_t>(config.int32(property));
+  if (config.is_set(of_offsets))
+    return std::min(static_cast<std::int16_t>(config.int32(of_offsets)), metadata::default_replicas_max);
+  // Dedicated controllers say nothing about the number of brokers. Clients wait for internal topics, so those can wait.
+  const std::int16_t expected =
+      config.is_controller() ? metadata::expected_brokers(config) : metadata::default_replicas_max;
+  return metadata::fit_replicas(at.image(), config,
+                                at.uptime() < metadata::late_broker_timeout ? expected : std::int16_t{0});
+}
+
+/// Errors: as `metadata::fit_replicas`.
+result<create_topics_request::creatable_topic> wanted_topic(std::string_view name, const shard& at,
+                                                            wire::arena& arena) {
+  const config::broker_config& config = at.config();
   create_topics_request::creatable_topic out;
   out.name = name;
   // As in Kafka, a broker's own setting comes before the controller's.
   const auto own = [&](std::string_view property) {
-    return config.origin_of(property).source == config::config_source::default_value ? by_default
-                                                                                     : config.int32(property);
+    return config.is_set(property) ? config.int32(property) : by_default;
   };
   out.num_partitions = own("num.partitions");
   out.replication_factor = static_cast<std::int16_t>(own("default.replication.factor"));
   const auto text_of = [&](std::string_view property) {
     return arena.store(std::string_view(std::to_string(config.int32(property))));
   };
+  const auto add_min_in_sync = [&](std::string_view property) {
+    const std::string text = std::to_string(
+        config.is_set(property) ? config.int32(property) : metadata::fit_min_in_sync(out.replication_factor));
+    out.configs.push_back({.name = "min.insync.replicas", .value = arena.store(std::string_view(text))});
+  };
   if (name == "__consumer_offsets") {
     out.num_partitions = config.int32("offsets.topic.num.partitions");
-    out.replication_factor = static_cast<std::int16_t>(config.int32("offsets.topic.replication.factor"));
+    MOLDAU_TRY_ASSIGN(out.replication_factor, choose_internal_replicas(at, "offsets.topic.replication.factor"));
     out.configs.push_back({.name = "cleanup.policy", .value = "compact"});
     out.configs.push_back({.name = "segment.bytes", .value = text_of("offsets.topic.segment.bytes")});
     out.configs.push_back({.name = "compression.type", .value = "producer"});
   } else if (name == "__transaction_state") {
     out.num_partitions = config.int32("transaction.state.log.num.partitions");
-    out.replication_factor = static_cast<std::int16_t>(config.int32("transaction.state.log.replication.factor"));
+    MOLDAU_TRY_ASSIGN(out.replication_factor, choose_internal_replicas(at, "transaction.state.log.replication.factor"));
     out.configs.push_back({.name = "cleanup.policy", .value = "compact"});
     out.configs.push_back({.name = "segment.bytes", .value = text_of("transaction.state.log.segment.bytes")});
     out.configs.push_back({.name = "compression.type", .value = "uncompressed"});
-    out.configs.push_back({.name = "min.insync.replicas", .value = text_of("transaction.state.log.min.isr")});
+    add_min_in_sync("transaction.state.log.min.isr");
     out.configs.push_back({.name = "unclean.leader.election.enable", .value = "false"});
   } else if (name == "__share_group_state") {
-    // Unless they are set, both follow the offsets topic, so that a small cluster's older properties file works.
-    const auto capped = [&](std::string_view property, std::int32_t cap) {
-      return own(property) == by_default ? std::min(config.int32(property), cap) : config.int32(property);
-    };
-    const std::int32_t replicas =
-        capped("share.coordinator.state.topic.replication.factor", config.int32("offsets.topic.replication.factor"));
-    const std::string in_sync = std::to_string(capped("share.coordinator.state.topic.min.isr", (replicas + 1) / 2));
     out.num_partitions = config.int32("share.coordinator.state.topic.num.partitions");
-    out.replication_factor = static_cast<std::int16_t>(replicas);
+    MOLDAU_TRY_ASSIGN(out.replication_factor,
+                      choose_internal_replicas(at, "share.coordinator.state.topic.replication.factor"));
     out.configs.push_back({.name = "cleanup.policy", .value = "delete"});
     out.configs.push_back({.name = "retention.ms", .value = "-1"});
     out.configs.push_back({.name = "retention.bytes", .value = "-1"});
     out.configs.push_back({.name = "segment.bytes", .value = text_of("share.coordinator.state.topic.segment.bytes")});
     out.configs.push_back({.name = "compression.type", .value = "producer"});
-    out.configs.push_back({.name = "min.insync.replicas", .value = arena.store(std::string_view(in_sync))});
+    add_min_in_sync("share.coordinator.state.topic.min.isr");
   }
   return out;
 }
@@ -81,11 +96,18 @@ void log_failures(shard& at, const result<Answer>& done) {
 
 rt::task<void> auto_create(shard& at, std::vector<std::string> names, const request* on_behalf_of,
                            creation_refusals* refusals) {
-  const cluster_view view = at.view();
   wire::arena arena;
   create_topics_request message;
   message.timeout_ms = 30'000;
-  for (const std::string& name : names) message.topics.push_back(wanted_topic(name, *view.config, arena));
+  for (const std::string& name : names) {
+    auto wanted = wanted_topic(name, at, arena);
+    if (wanted) {
+      message.topics.push_back(*std::move(wanted));
+    } else if (at.uptime() >= metadata::late_broker_timeout) {
+      at.log().warn("cannot create topic {} automatically: {}", name, wanted.error().message);
+    }
+  }
+  if (message.topics.empty()) co_return;
   if (on_behalf_of == nullptr) {
     log_failures(at, co_await ask_controller(at, message));
     if (at.owner().has_pending_roles()) co_await await_replicas(at, names);
@@ -109,7 +131,9 @@ rt::task<void> auto_create_dead_letter_topic(shard& at, std::string name) {
   wire::arena arena;
   create_topics_request message;
   message.timeout_ms = 30'000;
-  message.topics.push_back(wanted_topic(name, at.config(), arena));
+  auto wanted = wanted_topic(name, at, arena);
+  if (!wanted) co_return;
+  message.topics.push_back(*std::move(wanted));
   message.topics.back().configs = {{.name = "errors.deadletterqueue.group.enable", .value = "true"},
                                    {.name = "cleanup.policy", .value = "delete"}};
   log_failures(at, co_await ask_controller(at, message));

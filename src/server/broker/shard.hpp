@@ -82,6 +82,7 @@ class shard final : public request_handler {
   ~shard() override;
 
   [[nodiscard]] rt::world& world() { return world_; }
+  [[nodiscard]] rt::duration uptime() const { return world_.now() - started_; }
   [[nodiscard]] const base::logger& log() const { return log_; }
   [[nodiscard]] node_services& owner() { return node_; }
   /// Use it only on core 0.
@@ -192,6 +193,7 @@ class shard final : public request_handler {
   void for_all_connections(const std::function<void(connection&)>& act);
 
   rt::world& world_;
+  const rt::time_point started_ = world_.now();
   node_services& node_;
   control_plane& control_;
   options options_;

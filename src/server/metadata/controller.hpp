@@ -278,9 +278,11 @@ class controller {
   // controller_topics.cpp
   struct new_topic;
   [[nodiscard]] result<new_topic> plan_topic(const wire::protocol::create_topics_request_types::creatable_topic& asked,
-                                             std::size_t room);
+                                             std::size_t room, std::int64_t now_ms);
   [[nodiscard]] result<std::vector<partition>> plan_partitions(
-      const wire::protocol::create_topics_request_types::creatable_topic& asked, std::size_t room);
+      const wire::protocol::create_topics_request_types::creatable_topic& asked, std::size_t room, std::int64_t now_ms);
+  /// For a topic whose creator leaves the number to the cluster. Errors: as `fit_replicas`.
+  [[nodiscard]] result<std::int32_t> default_replicas(std::int64_t now_ms) const;
   [[nodiscard]] result<partition> plan_partition(partition_id id, const std::vector<broker_id>& replicas) const;
   [[nodiscard]] result<void> check_manual_assignment(const std::vector<broker_id>& replicas,
                                                      std::optional<std::size_t> replication_factor) const;
@@ -404,6 +406,8 @@ class controller {
   std::int64_t next_preferred_ms_ = 0;
   std::int64_t next_unclean_ms_ = 0;
   std::int64_t next_completions_ms_ = 0;
+  /// Until then, more brokers are expected to follow the last one that has joined the cluster.
+  std::int64_t late_brokers_until_ms_ = INT64_MIN;
   std::map<broker_id, session> sessions_;
 };
 

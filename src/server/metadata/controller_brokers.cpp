@@ -30,6 +30,7 @@
 #include "core/wire/protocol/unregister_controller_response.hpp"
 #include "server/metadata/controller.hpp"
 #include "server/metadata/records.hpp"
+#include "server/metadata/replica_count.hpp"
 #include "server/metadata/replica_report.hpp"
 
 namespace moldau::metadata {
@@ -207,6 +208,7 @@ outcome<wire::protocol::broker_registration_response> controller::register_broke
   }
   const bool known = existing->id != no_broker;
   const bool same_incarnation = known && existing->incarnation == request.incarnation_id;
+  if (!known) late_brokers_until_ms_ = now_ms + late_broker_timeout.count();
   record_list out;
   if (!same_incarnation) {
     const broker_id id = request.broker_id;

@@ -20,6 +20,7 @@
 #include "core/wire/protocol/incremental_alter_configs_response.hpp"
 #include "server/metadata/controller.hpp"
 #include "server/metadata/records.hpp"
+#include "server/metadata/replica_count.hpp"
 #include "server/metadata/resource_config.hpp"
 #include "server/metadata/topic_checks.hpp"
 
@@ -253,6 +254,11 @@ outcome<Response> controller::alter_each(const Request& request, std::int64_t no
         if (!keys.contains(name) && name != config::mirror_property && name != config::origin_property)
           changes.push_back({.name = name, .value = std::nullopt});
       }
+    } else if (resource.type == config_resource_type::broker && resource.name.empty()) {
+      // The stored value alone can't tell the operator's 1 from the default. The older request must always repeat it.
+      const auto sets_one = [](const config_change& one) { return one.name == min_isr && one.value == "1"; };
+      if (std::ranges::any_of(changes, sets_one) && !keys.contains(auto_min_in_sync_property))
+        changes.push_back({.name = std::string(auto_min_in_sync_property), .value = "false"});
     }
     return alter_resource(resource, changes, rules, records, clears);
   };

@@ -24,6 +24,7 @@
 #include "server/metadata/placement.hpp"
 #include "server/metadata/reassignment.hpp"
 #include "server/metadata/records.hpp"
+#include "server/metadata/replica_count.hpp"
 #include "server/metadata/topic_checks.hpp"
 
 namespace moldau::metadata {
@@ -59,6 +60,14 @@ partition partition_of(partition_id id, const std::vector<broker_id>& replicas, 
   }
   if (!out.isr.empty()) out.leader = out.isr[0];
   return out;
+}
+
+/// Whether the operator has chosen the cluster's `min.insync.replicas`. A stored 1 doesn't prove that, because a new
+/// cluster stores its default (KIP-966).
+bool is_min_in_sync_chosen(config::broker_config config, const image& cluster) {
+  if (config.is_set("min.insync.replicas")) return true;
+  static_cast<void>(config.apply_dynamic(cluster.config_of(config_resource_type::broker, ""), {}));
+  return config.int32("min.insync.replicas") != 1 || !config.boolean(auto_min_in_sync_property);
 }
 
 /// How many partitions a request asks for, counting those of names that stand there twice too.
@@ -182,8 +191,14 @@ result<partition> controller::plan_partition(partition_id id, const std::vector<
   return out;
 }
 
+result<std::int32_t> controller::default_replicas(std::int64_t now_ms) const {
+  const config::broker_config& config = *options_.config;
+  if (config.is_set("default.replication.factor")) return config.int32("default.replication.factor");
+  return fit_replicas(latest_, config, now_ms < late_brokers_until_ms_ ? expected_brokers(config) : std::int16_t{0});
+}
+
 result<std::vector<partition>> controller::plan_partitions(
-    const wire::protocol::create_topics_request::creatable_topic& asked, std::size_t room) {
+    const wire::protocol::create_topics_request::creatable_topic& asked, std::size_t room, std::int64_t now_ms) {
   std::map<partition_id, partition> planned;
   std::vector<partition> out;
   if (!asked.assignments.empty()) {
@@ -227,8 +242,10 @@ result<std::vector<partition>> controller::plan_partitions(
   if (static_cast<std::size_t>(count) > room) {
     return fail(errc::policy_violation, std::string(too_many_partitions));
   }
-  const std::int32_t replication_factor =
-      asked.replication_factor == -1 ? options_.config->int32("default.replication.factor") : asked.replication_factor;
+  std::int32_t replication_factor = asked.replication_factor;
+  if (replication_factor == -1) {
+    MOLDAU_TRY_ASSIGN(replication_factor, default_replicas(now_ms));
+  }
   replica_placer placer(latest_, options_.random);
   for (std::int32_t i = 0; i < count; ++i) {
     auto replicas = placer.place(replication_factor);
@@ -248,7 +265,7 @@ result<std::vector<partition>> controller::plan_partitions(
 }
 
 result<controller::new_topic> controller::plan_topic(
-    const wire::protocol::create_topics_request::creatable_topic& asked, std::size_t room) {
+    const wire::protocol::create_topics_request::creatable_topic& asked, std::size_t room, std::int64_t now_ms) {
   const std::string name(asked.name);
   if (name == base::metadata_topic) {
     return fail(errc::invalid_request, fmt::format("Creation of internal topic {} is prohibited.", name));
@@ -279,7 +296,12 @@ result<controller::new_topic> controller::plan_topic(
   }
   MOLDAU_TRY(check_schema_validation_change(options_, latest_, name, {}, out.configs));
   if (out.configs.contains("remote.storage.enable")) MOLDAU_TRY(change_tiering(name, {}, out.configs, out.records));
-  MOLDAU_TRY_ASSIGN(out.partitions, plan_partitions(asked, room));
+  MOLDAU_TRY_ASSIGN(out.partitions, plan_partitions(asked, room, now_ms));
+  // Stored with the topic, so that Apache Kafka's nodes apply it too.
+  if (const std::int32_t minimum = fit_min_in_sync(std::ssize(out.partitions.front().replicas));
+      minimum > 1 && !is_min_in_sync_chosen(*options_.config, latest_)) {
+    out.configs.try_emplace("min.insync.replicas", std::to_string(minimum));
+  }
   out.id = random_uuid();
 
   wire::metadata::topic_record topic_record;
@@ -339,7 +361,7 @@ outcome<wire::protocol::create_topics_response> controller::create_topics(
       request.topics, response.topics, records, arena, &new_topic::records,
       [&](const auto& asked, std::size_t room) -> result<new_topic> {
         if (too_many) return fail(errc::policy_violation, std::string(too_many_partitions));
-        MOLDAU_TRY_ASSIGN(new_topic planned, plan_topic(asked, room));
+        MOLDAU_TRY_ASSIGN(new_topic planned, plan_topic(asked, room, now_ms));
         MOLDAU_TRY(rules.check_new_topic(asked.name, std::ssize(planned.partitions),
                                          std::ssize(planned.partitions[0].replicas), planned.configs));
         MOLDAU_TRY(check_open_files(planned.partitions.size(), left));

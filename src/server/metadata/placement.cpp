@@ -18,6 +18,11 @@ bool all_cordoned(const broker_registration& b) {
 
 }  // namespace
 
+std::size_t count_placeable_brokers(const image& from) {
+  return static_cast<std::size_t>(
+      std::ranges::count_if(*from.brokers, [](const auto& one) { return !all_cordoned(*one.second); }));
+}
+
 broker_id replica_placer::broker_list::next(std::size_t current_epoch) {
   if (brokers.empty()) return no_broker;
   if (epoch != current_epoch) {
@@ -37,12 +42,12 @@ broker_id replica_placer::rack::next(std::size_t epoch) {
 replica_placer::replica_placer(const image& from, std::function<std::uint64_t()> random) : random_(std::move(random)) {
   std::map<std::optional<std::string>, rack> racks;
   for (const auto& [id, b] : *from.brokers) {
-    // The mark of a shutdown stays until the next registration. A stopped broker counts like a crashed one.
-    if ((b->in_controlled_shutdown && !b->fenced) || all_cordoned(*b)) continue;
+    if (all_cordoned(*b)) continue;
     ++brokers_;
     rack& r = racks[b->rack];
-    if (!b->fenced) ++unfenced_;
-    (b->fenced ? r.fenced : r.unfenced).brokers.push_back(id);
+    // Kafka leaves out a broker that is stopping, so three brokers can't create a topic during a restart.
+    if (b->active()) ++unfenced_;
+    (b->active() ? r.unfenced : r.fenced).brokers.push_back(id);
   }
   for (auto& [name, r] : racks) {
     for (broker_list* list : {&r.fenced, &r.unfenced}) {

@@ -19,11 +19,15 @@ namespace moldau::metadata {
   return broker.directories.size() == 1 ? broker.directories.front() : unassigned_directory;
 }
 
+/// The registered brokers, running or not, apart from those whose directories are all cordoned.
+[[nodiscard]] std::size_t count_placeable_brokers(const image& from);
+
 /// Spreads replicas over brokers as Kafka's StripedReplicaPlacer does: leaders go round robin over racks and over the
 /// brokers of a rack; each partition's other replicas come from the racks after its leader's; unfenced brokers first.
 class replica_placer {
  public:
-  /// Considers the brokers of `from` but those in a controlled shutdown or whose directories are all cordoned.
+  /// Considers the brokers of `from` but those whose directories are all cordoned. One that is stopping counts as
+  /// fenced.
   replica_placer(const image& from, std::function<std::uint64_t()> random);
 
   /// The replicas of the next partition. Errors: `invalid_replication_factor` with Kafka's sentence.

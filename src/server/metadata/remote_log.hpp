@@ -32,7 +32,7 @@ struct remote_segment {
   offset end{0};
   std::uint32_t size_bytes = 0;
   std::int64_t max_timestamp_ms = -1;
-  /// Retention counts from here: the largest timestamp, or the file's time if the records have none.
+  /// Retention counts from here: the largest timestamp, or the file's time if the records have none or arrived expired.
   std::int64_t newest_ms = -1;
   /// The lowest first offset of the transactions that are aborted by a marker in this segment.
   offset aborted_from{std::numeric_limits<std::int64_t>::max()};

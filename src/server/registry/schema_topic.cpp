@@ -108,13 +108,20 @@ rt::task<result<std::shared_ptr<peer::connection>>> schema_topic::open(rt::endpo
 }
 
 rt::task<result<void>> schema_topic::create(peer::connection& broker) {
+  if (options_.replication_factor > 0) co_return co_await create_with(broker, options_.replication_factor);
+  const auto made = co_await create_with(broker, 3);
+  if (made || made.error().code != errc::invalid_replication_factor) co_return made;
+  co_return co_await create_with(broker, -1);
+}
+
+rt::task<result<void>> schema_topic::create_with(peer::connection& broker, std::int16_t replicas) {
   protocol::create_topics_request request{.timeout_ms = commit_timeout_ms};
   auto& topic = request.topics.emplace_back();
-  topic = {.name = options_.name, .num_partitions = 1, .replication_factor = options_.replication_factor};
+  topic = {.name = options_.name, .num_partitions = 1, .replication_factor = replicas};
   topic.configs = {{.name = "cleanup.policy", .value = "compact"},
                    {.name = "max.message.bytes", .value = "8388608"},
                    {.name = "unclean.leader.election.enable", .value = "false"}};
-  if (options_.replication_factor >= 3) topic.configs.push_back({.name = "min.insync.replicas", .value = "2"});
+  if (replicas >= 3) topic.configs.push_back({.name = "min.insync.replicas", .value = "2"});
   MOLDAU_CO_TRY_ASSIGN(const auto response, co_await broker.call<protocol::create_topics_response>(request));
   for (const auto& each : response->topics) {
     if (each.error_code == errc::none || each.error_code == errc::topic_already_exists) continue;

@@ -19,7 +19,8 @@ namespace moldau::registry {
 
 struct topic_options {
   std::string name = "_schemas";
-  std::int16_t replication_factor = 1;
+  /// 0: three, or the default of a cluster that has fewer brokers.
+  std::int16_t replication_factor = 0;
   /// A broker that is asked for metadata: the node's own.
   rt::endpoint bootstrap = {};
   /// Opens a connection, with the node's credentials.
@@ -87,6 +88,7 @@ class schema_topic {
   rt::task<result<std::shared_ptr<peer::connection>>> open(rt::endpoint to);
   rt::task<result<leader>> locate(peer::connection& broker);
   rt::task<result<void>> create(peer::connection& broker);
+  rt::task<result<void>> create_with(peer::connection& broker, std::int16_t replicas);
   rt::task<result<std::map<std::string, std::string>>> describe_settings(peer::connection& broker);
   rt::task<result<void>> check_cleanup_policy(peer::connection& broker);
   rt::task<result<void>> connect_to_leader();

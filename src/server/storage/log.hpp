@@ -162,6 +162,8 @@ struct finished_segment {
   offset end;
   std::uint64_t size_bytes = 0;
   std::int64_t modified_ms = 0;
+  /// From `log_options::timestamp_min_ms`.
+  std::int64_t timestamp_min_ms = 0;
   std::vector<aborted_entry> aborted;
   std::shared_ptr<rt::file> file;
   /// The producer snapshot at `end`.

@@ -30,6 +30,8 @@ struct log_options {
   std::int64_t retention_bytes = -1;
   /// `retention.ms`; -1: no limit.
   std::int64_t retention_ms = 7LL * 24 * 60 * 60 * 1000;
+  /// `moldau.log.keep.old.records`, for a topic without a retention of its own.
+  bool keeps_old_records = false;
   /// `file.delete.delay.ms`: how long a deleted segment's files stay as `.deleted`.
   std::int64_t file_delete_delay_ms = 60'000;
   /// `delete.retention.ms`: how long a tombstone stays in the cleaned part of a compacted log.
@@ -54,6 +56,13 @@ struct log_options {
   std::int64_t local_retention_bytes = -1;
   std::int64_t local_retention_ms = -1;
 
+  /// Retention counts from a segment's largest timestamp if that is at least this, and otherwise from its last write.
+  ///
+  /// So a segment that was already expired when it was written stays for the retention's length. A new replica doesn't
+  /// keep other segments longer, although it writes them late.
+  [[nodiscard]] std::int64_t timestamp_min_ms(std::int64_t written_ms) const {
+    return keeps_old_records && retention_ms >= 0 && written_ms > retention_ms ? written_ms - retention_ms : 0;
+  }
   /// How long a segment is appended to. What has to be compacted in time can't wait in the active segment.
   [[nodiscard]] std::int64_t segment_ms_max() const {
     return cleanup_compact && max_compaction_lag_ms > 0 ? std::min(segment_ms, max_compaction_lag_ms) : segment_ms;

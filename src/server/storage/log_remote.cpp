@@ -46,6 +46,7 @@ rt::task<result<std::optional<finished_segment>>> log::open_finished(offset from
                        .end = next->first,
                        .size_bytes = in->size,
                        .modified_ms = in->modified_ms,
+                       .timestamp_min_ms = options_.timestamp_min_ms(in->modified_ms),
                        .aborted = in->aborted};
   const auto opened = co_await world_.offload([&]() -> result<void> {
     MOLDAU_TRY_ASSIGN(out.file, world_.files().open(in->path(names::log), rt::open_mode::read));
@@ -64,7 +65,7 @@ rt::task<result<std::vector<segment_age>>> log::segment_ages() {
     out.push_back({.base = it->first,
                    .end = std::next(it) == segments_.end() ? log_end_ : std::next(it)->first,
                    .size_bytes = it->second->size,
-                   .newest_ms = it->second->newest_ms()});
+                   .newest_ms = it->second->newest_ms(options_)});
   }
   co_return out;
 }

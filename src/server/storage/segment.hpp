@@ -12,6 +12,7 @@
 #include "moldau/core/ids.hpp"
 #include "moldau/core/result.hpp"
 #include "server/storage/file_names.hpp"
+#include "server/storage/log_options.hpp"
 #include "server/storage/offset_index.hpp"
 #include "server/storage/time_index.hpp"
 #include "server/storage/txn_index.hpp"
@@ -108,8 +109,9 @@ class segment {
   file_slot time_file;
 
   /// Retention counts from here. Needs `largest_time`, unless the segment is empty.
-  [[nodiscard]] std::int64_t newest_ms() const {
-    return largest_time && largest_time->timestamp_ms >= 0 ? largest_time->timestamp_ms : modified_ms;
+  [[nodiscard]] std::int64_t newest_ms(const log_options& options) const {
+    const bool counts = largest_time && largest_time->timestamp_ms >= options.timestamp_min_ms(modified_ms);
+    return counts ? largest_time->timestamp_ms : modified_ms;
   }
   [[nodiscard]] const std::string& directory() const { return directory_; }
   [[nodiscard]] std::string path(std::string_view suffix) const;

@@ -65,7 +65,8 @@ segment_scan::outcome segment_scan::finish() {
     add_file(segment.base, storage::names::offset_index, indexed_->indexes->offsets.encode());
     add_file(segment.base, storage::names::time_index, indexed_->indexes->times.encode());
   }
-  segment.newest_ms = segment.max_timestamp_ms >= 0 ? segment.max_timestamp_ms : source_.modified_ms;
+  segment.newest_ms =
+      segment.max_timestamp_ms >= source_.timestamp_min_ms ? segment.max_timestamp_ms : source_.modified_ms;
   for (const storage::aborted_entry& one : source_.aborted) {
     if (one.last_offset < from_) continue;
     manifest_.aborted.push_back(one);

@@ -12,6 +12,8 @@ from testbed.tool import Done, run
 PROPERTIES = {
     "num.partitions": "1",
     "default.replication.factor": "3",
+    # Many tests write while two of three nodes are down.
+    "min.insync.replicas": "1",
     "offsets.topic.replication.factor": "3",
     "offsets.topic.num.partitions": "4",
     "broker.heartbeat.interval.ms": "500",

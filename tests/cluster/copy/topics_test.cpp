@@ -47,6 +47,11 @@ TEST_F(CopyTopics, AMirrorLeavesOutAndNamesTheSettingsThatTheDestinationCannotTa
                                               HasSubstr("remote.storage.enable"))));
 }
 
+TEST_F(CopyTopics, ACopyKeepsTheMinimumThatItsControllerChose) {
+  destination.topics["orders"] = {.partitions = 1, .replicas = 3, .settings = {{"min.insync.replicas", {"2", true}}}};
+  EXPECT_THAT(make(mode::follow).topics, IsEmpty());
+}
+
 TEST_F(CopyTopics, ACopyOfASmallSourceGetsTheReplicasFromBeforeARejoin) {
   EXPECT_EQ(make(mode::follow).topics.at("orders").replicas, 1U);
   EXPECT_THAT(make(mode::follow).reports, ElementsAre(HasSubstr("the source has no more brokers")));

@@ -65,9 +65,8 @@ class Operation(PipelineTest):
     def test_a_distributed_worker_starts_on_a_single_broker(self):
         defaults = {f"{role}.storage.replication.factor": None for role in ("config", "offset", "status")}
         with Worker("moldau", self.folder / "distributed", self.broker.bootstrap, free_port(), "alone",
-                    defaults | EDITION) as worker:
+                    defaults) as worker:
             self.assertEqual(worker.ask("GET", "/connectors").json, [])
-            self.assertIn("has the replication factor 1", worker.log_text())
 
     def test_only_bad_records_are_skipped_and_each_is_reported(self):
         self.produce("mixed", '{"id":1}', '{"id":', '{"id":2,"name":"new"}')

@@ -71,6 +71,9 @@ constexpr definition moldau_table[] = {
     {"moldau.log.journal.enable", boolean, "true", any, low, read_only, built,
      "Whether small writes of all partitions are made durable together, in a journal; otherwise, and with "
      "log.flush.ack=false, each partition syncs its own segment."},
+    {"moldau.log.keep.old.records", boolean, "true", any, low, cluster_wide, built,
+     "Whether records that arrive already expired stay for the retention's length, in topics without a retention.ms of "
+     "their own."},
     {"moldau.log.level", string, "warn", one_of("trace,debug,info,warn,error,off"), medium, read_only, built,
      "The lowest level that the broker's own log shows, unless its logger root is set to another one."},
     {"moldau.log.preallocate.step.bytes", int64, "0", at_least(0), low, read_only, built,
@@ -87,6 +90,9 @@ constexpr definition moldau_table[] = {
      "The finest level that /metrics reports; topic leaves out the series of single partitions."},
     {"moldau.metrics.users.max", int32, "500", at_least(0), low, read_only, built,
      "The most users that have series of their own in /metrics; the rest are counted together."},
+    {"moldau.min.insync.replicas.auto", boolean, "true", any, low, cluster_wide, built,
+     "Whether new topics with three or more replicas get min.insync.replicas=2 while nobody has set that property. "
+     "Setting the cluster's value to 1 makes this false."},
     {"moldau.replica.fetch.ahead.min.bytes", int32, "8192", at_least(0), low, read_only, built,
      "Bytes of one partition that a response must have before a follower fetches again while it syncs them."},
     {"moldau.rest.anonymous", string, "auto", one_of("auto,true,false"), medium, read_only, built,
@@ -121,7 +127,8 @@ constexpr definition moldau_table[] = {
     {"moldau.schema.registry.listener", string, none, any, medium, read_only, built,
      "http://HOST:PORT or https://HOST:PORT; with it, this node serves a schema registry there."},
     {"moldau.schema.registry.replication.factor", int32, "0", between(0, 32767), low, read_only, built,
-     "Replicas of the schema registry's topic when it is created; 0 takes offsets.topic.replication.factor."},
+     "Replicas of the schema registry's topic when it is created; 0 takes offsets.topic.replication.factor, if that is "
+     "set, or up to three."},
     {"moldau.schema.registry.ssl.client.auth", string, "none", one_of("none,requested,required"), low, read_only, built,
      "Whether the schema registry asks for client certificates."},
     {"moldau.schema.registry.ssl.key.password", password, none, any, low, read_only, built,

@@ -23,7 +23,7 @@ constexpr definition offsets_table[] = {
     {"offsets.topic.num.partitions", int32, "50", at_least(1), high, read_only, built,
      "Partitions of the topic of committed offsets; fixed once it exists."},
     {"offsets.topic.replication.factor", int16, "3", at_least(1), high, read_only, built,
-     "Replicas of the topic of committed offsets."},
+     "Replicas of the topic of committed offsets; if unset, one for each broker, up to three."},
     {"offsets.topic.segment.bytes", int32, "104857600", at_least(1), high, read_only, built,
      "The size of a segment of the topic of committed offsets, in bytes."},
 };

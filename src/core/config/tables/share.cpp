@@ -96,7 +96,7 @@ constexpr definition share_table[] = {
     {"share.coordinator.state.topic.prune.interval.ms", int32, "300000", at_least(1), low, read_only, built,
      "Milliseconds between deletions of superseded records from the topic of share states."},
     {"share.coordinator.state.topic.replication.factor", int16, "3", at_least(1), high, read_only, built,
-     "Replicas of the topic of share states; if unset, at most offsets.topic.replication.factor."},
+     "Replicas of the topic of share states; if unset, as many as the topic of offsets gets, up to three."},
     {"share.coordinator.state.topic.segment.bytes", int32, "104857600", at_least(1), high, read_only, built,
      "The size of a segment of the topic of share states, in bytes."},
     {"share.coordinator.threads", int32, "1", at_least(1), medium, read_only, unneeded,

@@ -105,7 +105,7 @@ TEST(BrokerConfig, StandsAloneWithoutAFile) {
   EXPECT_EQ(config.controller_listeners()[0].host, "127.0.0.1");
   EXPECT_EQ(config.broker_listeners()[0].port, 9092);
   EXPECT_TRUE(config.quorum_voters().empty());
-  EXPECT_EQ(config.int32("offsets.topic.replication.factor"), 1);
+  EXPECT_FALSE(config.is_set("offsets.topic.replication.factor")) << "internal topics fit a cluster that has grown";
   EXPECT_EQ(config.int32("group.initial.rebalance.delay.ms"), 0);
   EXPECT_EQ(config.log_dirs(), std::vector<std::string>{"./moldau-data"});
   EXPECT_EQ(config.origin_of("node.id").to_text(), "standalone default");

@@ -55,7 +55,7 @@ TEST(ServerProperties, OfKafkaStartWithoutAWarning) {
   EXPECT_THAT(warned_names(stock), IsEmpty());
 }
 
-TEST(ServerProperties, OfTheDebianPackageLetOneNodeCreateItsInternalTopics) {
+TEST(ServerProperties, OfTheDebianPackageLetInternalTopicsFitTheCluster) {
   std::ostringstream text;
   text << std::ifstream(std::filesystem::path(__FILE__).parent_path() /
                         "../../../../packaging/debian/server.properties")
@@ -64,7 +64,7 @@ TEST(ServerProperties, OfTheDebianPackageLetOneNodeCreateItsInternalTopics) {
   ASSERT_TRUE(loaded.config);
   for (const char* name : {"offsets.topic.replication.factor", "transaction.state.log.replication.factor",
                            "transaction.state.log.min.isr"}) {
-    EXPECT_EQ(loaded.config->int32(name), 1) << name;
+    EXPECT_FALSE(loaded.config->is_set(name)) << name;
   }
 }
 

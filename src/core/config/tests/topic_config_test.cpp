@@ -44,6 +44,19 @@ TEST(TopicConfig, FollowsDynamicBrokerSettings) {
   EXPECT_EQ(effective_topic_config(of, {}).segment_ms, 9);
 }
 
+TEST(TopicConfig, KeepsOldRecordsUnlessTheTopicHasItsOwnRetention) {
+  const auto keeps = [](const broker_config& of, const settings& overrides) {
+    const bool kept = effective_topic_config(of, overrides).keeps_old_records;
+    EXPECT_EQ(std::ranges::count(describe_topic(of, overrides), keep_old_records_property, &described_config::name),
+              kept ? 1 : 0);
+    return kept;
+  };
+  EXPECT_TRUE(keeps(broker(), {}));
+  EXPECT_TRUE(keeps(broker({{"log.retention.hours", "168"}}), {})) << "Kafka's stock file has this line";
+  EXPECT_FALSE(keeps(broker(), {{"retention.ms", "86400000"}}));
+  EXPECT_FALSE(keeps(broker({{"moldau.log.keep.old.records", "false"}}), {}));
+}
+
 TEST(TopicConfig, OpensALogWhoseSettingsItCannotRead) {
   EXPECT_EQ(effective_topic_config(broker(), {{"segment.bytes", "huge"}, {"from.the.future", "1"}}), topic_config{});
 }

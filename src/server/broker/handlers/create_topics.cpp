@@ -1,6 +1,9 @@
+#include <algorithm>
+#include <chrono>
 #include <set>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "core/wire/protocol/create_topics_request.hpp"
@@ -12,6 +15,13 @@
 #include "server/broker/replication/role_waits.hpp"
 
 namespace moldau::broker {
+namespace {
+
+/// Nodes that start together register within moments. Few clients would retry a creation that came in between.
+constexpr std::chrono::milliseconds creation_hold_max{5000};
+constexpr std::chrono::milliseconds creation_retry_interval{100};
+
+}  // namespace
 
 rt::task<answer> create_topics(shard& at, request& what) {
   auto message = decode_request<wire::protocol::create_topics_request>(at, what);
@@ -26,7 +36,13 @@ rt::task<answer> create_topics(shard& at, request& what) {
   }
   constexpr std::int16_t strict_since = 6;
   mutation_quota quota(at, what, strict_since);
+  const rt::time_point hold_until =
+      at.world().now() + std::min(std::chrono::milliseconds(message->timeout_ms), creation_hold_max);
+  bool awaits_brokers = false;
   const auto complete = [&](wire::protocol::create_topics_response& out) {
+    const auto is_early = [](const auto& topic) { return topic.error_code == errc::leader_not_available; };
+    awaits_brokers = !out.topics.empty() && std::ranges::all_of(out.topics, is_early) && at.world().now() < hold_until;
+    if (awaits_brokers) return;
     out.throttle_time_ms = quota.finish();
     for (auto& topic : out.topics) {
       if (topic.error_code != errc::none ||
@@ -45,6 +61,10 @@ rt::task<answer> create_topics(shard& at, request& what) {
     }
   };
   answer done = co_await answer_by_controller(at, what, *message, complete, quota.charge());
+  while (std::exchange(awaits_brokers, false)) {
+    co_await at.world().sleep_for(creation_retry_interval);
+    done = co_await answer_by_controller(at, what, *message, complete, quota.charge());
+  }
   // The topics are usable on this node when the response leaves.
   std::vector<std::string> names;
   for (const auto& topic : message->topics) names.emplace_back(topic.name);

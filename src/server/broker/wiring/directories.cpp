@@ -366,6 +366,7 @@ storage::log_options to_log_options(const config::topic_config& from) {
           .cleanup_compact = from.cleanup_compact,
           .retention_bytes = from.retention_bytes,
           .retention_ms = from.retention_ms,
+          .keeps_old_records = from.keeps_old_records,
           .file_delete_delay_ms = from.file_delete_delay_ms,
           .delete_retention_ms = from.delete_retention_ms,
           .min_compaction_lag_ms = from.min_compaction_lag_ms,

@@ -43,6 +43,7 @@ wire::codec group_service::codec() const {
 void group_service::warn_if_brokers_are_missing() {
   if (std::exchange(looked_for_brokers_, true) || world_.core() != 0) return;
   const config::broker_config& config = shard_.config();
+  if (!config.is_set("offsets.topic.replication.factor")) return;
   const std::int32_t wanted = config.int32("offsets.topic.replication.factor");
   const std::size_t there = std::max<std::size_t>(shard_.image().brokers->size(), 1);
   // Where several nodes start together, the others are on their way.
@@ -51,8 +52,8 @@ void group_service::warn_if_brokers_are_missing() {
   if (!alone || shard_.find_topic(offsets_topic) != nullptr || static_cast<std::size_t>(wanted) <= there) return;
   world_.log().named("groups").warn(
       "offsets.topic.replication.factor is {}, but the cluster has {} broker(s): consumers in groups wait until there "
-      "are {}. If there won't be more, set offsets.topic.replication.factor={}",
-      wanted, there, wanted, there);
+      "are {}. If there won't be more, remove that property",
+      wanted, there, wanted);
 }
 
 void group_service::on_publish(const std::map<topic_id, std::string>& topics_deleted) {

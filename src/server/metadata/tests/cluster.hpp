@@ -37,7 +37,9 @@ class cluster : public testing::Test {
   cluster() { start({}); }
 
   /// A controller on an empty log whose node has these properties as well.
-  void start(const config::settings& overrides) {
+  void start(config::settings overrides) {
+    // Most tests choose each topic's minimum themselves.
+    overrides.try_emplace("moldau.min.insync.replicas.auto", "false");
     auto loaded = config::broker_config::default_standalone(overrides);
     ASSERT_TRUE(loaded.config) << (loaded.errors.empty() ? "" : loaded.errors[0].message);
     config_ = std::make_unique<config::broker_config>(*std::move(loaded.config));

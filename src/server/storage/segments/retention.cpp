@@ -19,17 +19,17 @@ struct retention_limits {
   explicit retention_limits(const log_options& options)
       : bytes(options.is_tiered ? options.local_retention_bytes : options.retention_bytes),
         age_ms(options.is_tiered ? options.local_retention_ms : options.retention_ms),
-        is_tiered(options.is_tiered) {}
+        log(options) {}
 
   [[nodiscard]] bool is_too_old(const segment& one, std::int64_t now_ms) const {
     // A timestamp in the future must not keep uploaded segments on the disk.
-    const std::int64_t newest_ms = is_tiered ? std::min(one.newest_ms(), one.modified_ms) : one.newest_ms();
+    const std::int64_t newest_ms = log.is_tiered ? std::min(one.newest_ms(log), one.modified_ms) : one.newest_ms(log);
     return age_ms >= 0 && now_ms - newest_ms > age_ms;
   }
 
   std::int64_t bytes;
   std::int64_t age_ms;
-  bool is_tiered;
+  const log_options& log;
 };
 
 }  // namespace

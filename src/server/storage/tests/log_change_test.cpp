@@ -148,6 +148,42 @@ TEST_F(changed_log, DeletesOldSegmentsByTheirRecordsTime) {
   EXPECT_EQ(rig.all_values(), std::vector<std::string>{"new"});
 }
 
+/// Keeps old records, with a retention of one minute.
+class OldRecords : public ::testing::Test {
+ protected:
+  void SetUp() override {
+    rig.options.options.retention_ms = 60'000;
+    rig.options.options.keeps_old_records = true;
+    ASSERT_TRUE(rig.open());
+  }
+  void append_aged(std::int64_t age_ms) {
+    ASSERT_TRUE(rig.append_synced(one_record("old", rig.host.wall_ms() - age_ms)));
+  }
+  bool is_kept_after(std::int64_t passed_ms) {
+    rig.host.step_clock(passed_ms);
+    rig.log->set_high_watermark(rig.log->log_end());
+    EXPECT_TRUE(rig.run(rig.log->apply_retention()));
+    return rig.log->log_start() == offset(0);
+  }
+
+  log_rig rig;
+};
+
+TEST_F(OldRecords, ThatArriveExpiredStayForTheRetentionAcrossARestart) {
+  append_aged(3'600'000);
+  EXPECT_TRUE(is_kept_after(0));
+  ASSERT_TRUE(rig.close());
+  ASSERT_TRUE(rig.open());
+  EXPECT_TRUE(is_kept_after(50'000));
+  EXPECT_FALSE(is_kept_after(20'000));
+}
+
+TEST_F(OldRecords, ThatArriveUnexpiredAsAtANewReplicaExpireByTheirTimestamp) {
+  append_aged(40'000);
+  EXPECT_TRUE(is_kept_after(10'000));
+  EXPECT_FALSE(is_kept_after(20'000));
+}
+
 TEST_F(changed_log, KeepsNoOldSegmentOpenForGood) {
   ASSERT_TRUE(rig.run(rig.log->flush()));
   const read_options oldest{.from = offset(0), .upper_bound = offset(100), .may_hold_memory = false};

@@ -74,12 +74,14 @@ void warn_of_expired_results(const thread_services& with, task& of) {
     const auto retention = with.plan.output_retentions_ms.find(topic);
     if (time_ms < 0 || retention == with.plan.output_retentions_ms.end()) continue;
     const std::int64_t age_ms = with.home.wall_ms() - time_ms;
-    if (age_ms <= retention->second || !with.held->placements().is_new_warning("retention of " + topic)) continue;
     // As seconds, these are the years 2001 to 2286.
-    if (time_ms >= 1'000'000'000 && time_ms < 10'000'000'000) {
+    const bool is_in_seconds = time_ms >= 1'000'000'000 && time_ms < 10'000'000'000;
+    if (age_ms <= retention->second && !is_in_seconds) continue;
+    if (!with.held->placements().is_new_warning("retention of " + topic)) continue;
+    if (is_in_seconds) {
       with.warn(
-          "the results in {} have timestamps from 1970, such as {}, so the brokers may delete them within minutes. "
-          "They look like seconds, but timestamp_of and the input's producers must give milliseconds",
+          "the results in {} have timestamps from 1970, such as {}. They look like seconds, but timestamp_of and the "
+          "input's producers must give milliseconds",
           topic, time_ms);
       continue;
     }

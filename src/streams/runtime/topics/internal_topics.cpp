@@ -215,7 +215,8 @@ rt::task<void> find_output_retentions(client::admin& admin, application_plan& pl
     for (const client::config_entry& each : *entries) settings[each.name] = each.value.value_or("");
     if (!settings["cleanup.policy"].contains("delete") || settings["message.timestamp.type"] == "LogAppendTime")
       continue;
-    if (const auto ms = parse_retention_ms(settings["retention.ms"])) plan.output_retentions_ms[topic.name] = *ms;
+    if (const auto ms = parse_retention_ms(settings["retention.ms"]))
+      plan.output_retentions_ms[topic.name] = settings["moldau.log.keep.old.records"] == "true" ? INT64_MAX : *ms;
   }
 }
 

@@ -83,6 +83,11 @@ public final class NodeProcess {
 
     private List<String> moldauCommand(Properties properties) throws IOException {
         properties.put("moldau.admin.port", "-1");
+        // The tests rely on Kafka's defaults.
+        properties.putIfAbsent("default.replication.factor", "1");
+        properties.putIfAbsent("offsets.topic.replication.factor", "3");
+        properties.put("moldau.min.insync.replicas.auto", "false");
+        properties.put("moldau.log.keep.old.records", "false");
         if (layout.jaasText() != null) {
             properties.put("moldau.jaas.file", writeJaasFile().toString());
         }
