@@ -5,8 +5,6 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
-#include <cctype>
 #include <initializer_list>
 #include <optional>
 #include <ranges>

@@ -83,7 +83,7 @@ public final class NodeProcess {
 
     private List<String> moldauCommand(Properties properties) throws IOException {
         properties.put("moldau.admin.port", "-1");
-        // The tests of share groups rely on Kafka's defaults.
+        // The tests rely on Kafka's defaults.
         properties.putIfAbsent("errors.deadletterqueue.auto.create.topics.enable", "false");
         properties.putIfAbsent("group.share.max.record.lock.duration.ms", "60000");
         properties.putIfAbsent("group.share.record.lock.duration.ms", "30000");
@@ -92,6 +92,10 @@ public final class NodeProcess {
         properties.putIfAbsent("moldau.share.initial.auto.offset.reset", "latest");
         properties.putIfAbsent("moldau.share.initial.isolation.level", "read_uncommitted");
         properties.putIfAbsent("moldau.share.redelivery.backoff.ms", "0");
+        properties.putIfAbsent("default.replication.factor", "1");
+        properties.putIfAbsent("offsets.topic.replication.factor", "3");
+        properties.put("moldau.min.insync.replicas.auto", "false");
+        properties.put("moldau.log.keep.old.records", "false");
         if (layout.jaasText() != null) {
             properties.put("moldau.jaas.file", writeJaasFile().toString());
         }
