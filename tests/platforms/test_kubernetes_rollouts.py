@@ -14,7 +14,8 @@ from tests.platforms.kubernetes.release import IMAGE, OPEN, TIMEOUT
 from tests.platforms.kubernetes.tools import CHART
 from tests.upgrade import releases
 
-RELEASE_0_5, RELEASE_0_6 = "47a3b7bb", "0ebcaebb"
+# Release 0.8.
+RELEASED = "ca20ddc2"
 BROKERS = ["kafka-0", "kafka-1", "kafka-2"]
 # Its check passes, but no broker can start with it.
 UNWRITABLE_FOLDER = {"moldau.audit.dir": "/usr/audit"}
@@ -23,19 +24,18 @@ UNWRITABLE_FOLDER = {"moldau.audit.dir": "/usr/audit"}
 class Rollouts(release.Release):
     @classmethod
     def setUpClass(cls):
-        programs = {commit: releases.find(commit).ensure().product.program for commit in (RELEASE_0_5, RELEASE_0_6)}
+        program = releases.find(RELEASED).ensure().product.program
         super().setUpClass()
-        for commit, program in programs.items():
-            cls.cluster.load_image(images.write_released_image(
-                cls.cluster.folder / "released.tar", f"{IMAGE['repository']}:{commit}", cls.image, commit, program))
+        cls.cluster.load_image(images.write_released_image(
+            cls.cluster.folder / "released.tar", f"{IMAGE['repository']}:{RELEASED}", cls.image, RELEASED, program))
 
-    def install_released_chart(self, values, *options, commit=RELEASE_0_5):
-        for name, content in images.files_at(commit, "packaging/helm/moldau").items():
+    def install_released_chart(self, values):
+        for name, content in images.files_at(RELEASED, "packaging/helm/moldau").items():
             path = self.folder / "released" / name
             path.parent.mkdir(parents=True, exist_ok=True)
             path.write_bytes(content)
-        values = self.values_option({"image": {**IMAGE, "tag": commit}, **values})
-        self.assert_succeeded(self.helm("install", "kafka", self.folder / "released", values, "--wait", TIMEOUT, *options))
+        values = self.values_option({"image": {**IMAGE, "tag": RELEASED}, **values})
+        self.assert_succeeded(self.helm("install", "kafka", self.folder / "released", values, "--wait", TIMEOUT))
 
     def change(self, values, *options):
         """With --reuse-values, the values that the released chart lacks don't even get their defaults."""
@@ -108,7 +108,6 @@ class Rollouts(release.Release):
             self.assert_succeeded(self.change({}, "--wait"))
             self.assertEqual(self.accepting(old_key), [])
             self.assertEqual(self.accepting(self.node_login()), BROKERS)
-            self.assert_failed(self.helm("rollback", "kafka", 1), "has no 1 version")
 
             before = self.uids()
             self.assert_failed(self.change({"config": {"num.partitions": "many"}}), "num.partitions")
@@ -123,47 +122,24 @@ class Rollouts(release.Release):
             self.assertEqual([name for name in BROKERS if self.uids()[name] != before[name]], ["kafka-2"])
         self.assertEqual(self.describe("cluster describe")["id"], cluster_id)
 
-    def test_writes_go_on_while_release_0_6_gets_the_new_chart_and_then_the_new_image(self):
-        self.install_released_chart({"dnsCacheSeconds": 0, "resources": release.DEFAULTS["resources"]}, commit=RELEASE_0_6)
-        self.admin("topic create orders -p 6")
-        with self.checked_writes("orders", self.login()):
-            # The old image lacks `cluster may-stop`, so the chart's own script checks the first restarts.
-            for values, is_old in (({"config": {"log.retention.hours": 48}}, True), ({"image": IMAGE}, False)):
-                before = self.uids()
-                self.assert_succeeded(self.change(values, "--wait"))
-                self.assertEqual(self.ready(), BROKERS)
-                self.assertFalse(self.uids().items() & before.items())
-                self.assertEqual(["0.6.0" in self.admin("--version", pod=pod) for pod in BROKERS], [is_old] * 3)
-
-    def test_a_release_of_helm_3_keeps_its_image_and_can_go_back_to_the_released_chart(self):
-        self.install_released_chart({**release.SINGLE, "brokers": 2}, "--server-side=false")
-        self.admin("topic create orders -p 1")
-        self.admin("produce orders", "kept\n")
-        before = self.uids()
-        self.assert_failed(self.change({"nodeTls": {"secret": "own"}}), "Upgrade without nodeTls.secret first")
-        self.assert_succeeded(self.change({"dnsCacheSeconds": 0, "console": {"enabled": True}}, "--wait"))
-        self.assertFalse(set(self.uids().values()) & set(before.values()))
+    def test_the_consoles_user_comes_and_goes_with_the_console(self):
+        self.upgrade(release.SINGLE)
+        self.assert_succeeded(self.change({"console": {"enabled": True}}, "--wait"))
         self.assertIn("moldau-console", self.admin("user list"))
         self.assert_succeeded(self.change({"console": {"enabled": False}}))
         self.assertNotIn("moldau-console", self.admin("user list"))
-        self.roll_back(1)
-        self.assert_succeeded(self.kubectl("rollout", "status", "statefulset/kafka", TIMEOUT))
-        self.assertEqual(self.admin("consume orders -e"), "kept\n")
 
     def test_no_rollback_lets_a_replaced_node_key_in_again(self):
-        self.install_released_chart(release.SINGLE)
+        self.upgrade(release.SINGLE)
         old_key = self.node_login()
-        self.assert_succeeded(self.change({"image": IMAGE, "dnsCacheSeconds": 0}, "--wait"))
         self.put_secret("node", self.certificate(Authority(self.folder / "new"), "moldau-node"))
         self.assert_succeeded(self.change({"nodeTls": {"secret": "node"}}, "--wait"))
-        self.assertIn("deleted Helm's revision 1,", self.kubectl("logs", "deployment/kafka-rollout").stdout)
-        self.assert_failed(self.helm("rollback", "kafka", 2, TIMEOUT), "would let a replaced node key in again")
+        self.assert_failed(self.helm("rollback", "kafka", 1, TIMEOUT), "would let a replaced node key in again")
         self.assert_succeeded(self.kubectl("delete", "secret", "kafka-node-tls"))
-        self.assert_failed(self.helm("rollback", "kafka", 1, "--no-hooks"), "has no 1 version")
         self.assertEqual(self.accepting(old_key, ["kafka-0"]), [])
 
         # Without the former Secret, that revision gets a new key.
-        self.roll_back(2)
+        self.roll_back(1)
         self.assertEqual(self.accepting(old_key, ["kafka-0"]), [])
         self.assertEqual(self.accepting(self.node_login(), ["kafka-0"]), ["kafka-0"])
 

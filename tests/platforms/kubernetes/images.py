@@ -59,7 +59,7 @@ def write_released_image(path: Path, name: str, current: Path, commit: str, prog
     base = unpack(current.read_bytes())
     manifest, = json.loads(base["manifest.json"])
     config = json.loads(base[manifest["Config"]])["config"]
-    config["Env"] = [entry for entry in config["Env"] if entry.startswith("PATH=")] + ["LD_LIBRARY_PATH=/opt/released"]
+    config["Env"].append("LD_LIBRARY_PATH=/opt/released")
     files = {f"{SCRIPTS}/{script}": text for script, text in files_at(commit, "packaging/container/scripts").items()}
     files["usr/bin/moldau"] = program.read_bytes()
     for library, file in re.findall(r"(\S+) => (/\S+)", roots.output("ldd", program)):

@@ -19,11 +19,6 @@ for entry in $CERTIFICATES $PASSWORDS $USERS; do
   IFS=: read -r name secret _ <<<"$entry"
   if [[ " $CERTIFICATES " == *" $entry "* ]]; then
     check_source "$secret" fetch_certificate ${entry//:/ }
-    # A release of the chart 0.5 has no active Secret.
-    if [[ $name == node && ! -e $active/node.pem && -e $work/new.pem ]]; then
-      cp "$work/new.pem" "$active/node.pem"
-      cp "$work/new.crt" "$active/node.crt"
-    fi
   else
     check_source "$secret" fetch_password "$entry" "$work/passwords"
   fi
@@ -32,11 +27,6 @@ done
 # Without a StatefulSet, the previous revision had this subchart disabled.
 set=$(kubernetes GET "$apps_path/statefulsets/$NAME") || exit $(($? != not_found))
 if (($(field spec.replicas "$set") > BROKERS)); then drain_surplus_brokers; fi
-
-# Kubernetes adds this default to the StatefulSet of the chart 0.5, and refuses OnDelete beside it.
-if [[ $set == *$'\n'spec.updateStrategy.rollingUpdate* ]]; then
-  kubernetes PATCH "$apps_path/statefulsets/$NAME" '{"spec": {"updateStrategy": {"rollingUpdate": null}}}' >/dev/null
-fi
 
 # `kubectl scale` makes itself the owner of the replicas, and Helm 4 would refuse to change them.
 set=$(kubernetes GET "$apps_path/statefulsets/$NAME")

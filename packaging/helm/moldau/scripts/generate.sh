@@ -34,23 +34,10 @@ generate_tls() {
   issue_certificate "$NAME" "${names[@]}"
 }
 
-# The chart 0.5 kept the generated Secrets in Helm's revisions. A rollback to one would fail halfway, or restore a replaced key.
-delete_earlier_revisions() {
-  local name
-  for name in $EARLIER_REVISIONS; do
-    if kubernetes DELETE "$secrets_path/$name" >/dev/null; then
-      echo "moldau: deleted Helm's revision ${name##*.v}, because a rollback to it would restore a replaced Secret."
-    else
-      [ $? = "$not_found" ]
-    fi
-  done
-}
-
 # generate_secret NAME: unless it exists.
 generate_secret() {
   local file data=''
   kubernetes GET "$secrets_path/$1" >/dev/null && return || [ $? = "$not_found" ]
-  delete_earlier_revisions
   rm -rf "$generated"
   mkdir "$generated"
   cd "$generated" || return

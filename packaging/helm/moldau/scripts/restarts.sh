@@ -87,32 +87,10 @@ replace_stopped_node() {
   done
 }
 
-# find_obstacle ID: prints why the cluster can't spare this node. Only for images of 0.6, which lack `cluster may-stop`.
-find_obstacle() {
-  moldau cluster quorum |
-    awk -v id="$1" '$2 ~ /^(leader|follower)$/ && $1 != id && / down / { print "voter " $1 " is down" }' || return
-  # The columns are partition, leader, epoch, replicas and in-sync replicas.
-  moldau topic describe --internal | awk -v id=",$1," -v usual="$MIN_INSYNC_REPLICAS" -v allowed="$ALLOW_BLOCKED_WRITES" '
-    /^[^ ]/ { topic = $1; needed = usual }
-    match($0, /[ ,]min\.insync\.replicas=[0-9]+/) { needed = substr($0, RSTART + 21, RLENGTH - 21) }
-    /^ +[0-9]+ / && index("," $5 ",", id) {
-      count = split($4, replicas, ",")
-      if (split($5, in_sync, ",") < count) found = topic "-" $1 " has the replicas " $4 ", but only " $5 " in sync"
-      else if (count > 1 && count <= needed + 0 && allowed != "true")
-        found = topic " would refuse writes with acks=all. Add replicas, or set the value allowBlockedWrites"
-    }
-    END { if (found) print found }'
-}
-
 # may_stop ID: prints the obstacles and fails, or prints the warnings.
 may_stop() {
   # Nobody expects a topic with one replica, or a quorum without three voters, to outlast a restart.
   local verdict allowed=(--allow single-replica --allow quorum)
-  if [[ $(moldau cluster --help) != *may-stop* ]]; then
-    verdict=$(find_obstacle "$1") && [ -z "$verdict" ] && return
-    echo "$verdict"
-    return 1
-  fi
   if [ "$ALLOW_BLOCKED_WRITES" = true ]; then allowed+=(--allow blocked-writes); fi
   if verdict=$(moldau cluster may-stop "$1" --strict "${allowed[@]}"); then
     sed -n 's/^warning: //p' <<<"$verdict"

@@ -64,7 +64,6 @@ record_replaced_certificate() {
 }
 
 rotate_node_certificate() {
-  delete_earlier_revisions
   if openssl x509 -in "$active/node.pem" -noout -checkend 0 >/dev/null; then
     rotate_in_steps node nodes
   else

@@ -33,7 +33,7 @@ it is empty.
 */}}
 {{- define "moldau.isLive" }}{{ if lookup "apps/v1" "StatefulSet" .Release.Namespace "" }}true{{ end }}{{ end }}
 
-{{/* Values that are newer than the chart 0.5 are missing after `helm upgrade --reuse-values`, hence the parentheses. */}}
+{{/* `helm upgrade --reuse-values` leaves out the values that the release's first chart lacked, hence the parentheses. */}}
 {{- define "moldau.isDedicated" }}{{ if (.Values.dedicatedControllers).enabled }}true{{ end }}{{ end }}
 
 {{/* Brokers have the ids below this. */}}

@@ -144,7 +144,7 @@ spec:
 {{- end }}
 {{- end }}
 
-{{/* dedicatedControllers as JSON, with the defaults that `helm upgrade --reuse-values` from the chart 0.5 lacks. */}}
+{{/* dedicatedControllers as JSON, with the defaults that `helm upgrade --reuse-values` may lack. */}}
 {{- define "moldau.controllerValues" }}
 {{- $defaults := dict "resources" (dict "memory" "512Mi" "cpu" "100m" "cpuLimit" "") "storage" (dict "size" "5Gi" "className" "") }}
 {{- mergeOverwrite $defaults (.Values.dedicatedControllers | default dict) | toJson }}

@@ -58,28 +58,6 @@
 {{- if (.Values.mirror).enabled }} deployments/{{ $name }}-mirror{{ end }}
 {{- end }}
 
-{{/* The number of the release's last revision of the chart 0.5, or nothing. The StatefulSet carries it on. */}}
-{{- define "moldau.lastEarlierRevision" }}
-{{- $set := lookup "apps/v1" "StatefulSet" .Release.Namespace (include "moldau.fullname" .) }}
-{{- if eq (dig "spec" "updateStrategy" "type" "" $set) "RollingUpdate" }}{{ sub .Release.Revision 1 }}
-{{- else }}{{ dig "metadata" "annotations" "moldau/last-earlier-revision" "" $set }}
-{{- end }}
-{{- end }}
-
-{{/* The names of the Secrets in which Helm keeps the revisions up to that one, separated by spaces. */}}
-{{- define "moldau.earlierRevisions" }}
-{{- $names := list }}
-{{- with $last := include "moldau.lastEarlierRevision" . | int }}
-{{- range (lookup "v1" "Secret" $.Release.Namespace "").items }}
-{{- $labels := .metadata.labels | default dict }}
-{{- if and (eq .type "helm.sh/release.v1") (eq (get $labels "name") $.Release.Name) (le (int (get $labels "version")) $last) }}
-{{- $names = append $names .metadata.name }}
-{{- end }}
-{{- end }}
-{{- end }}
-{{- join " " $names }}
-{{- end }}
-
 {{/* Tells the rollout pod whether the StatefulSets are those of its own values. */}}
 {{- define "moldau.revision" }}
 {{- list (include "moldau.nodePod" (list . "broker")) (omit .Values "global") | toJson | sha256sum }}

@@ -6,6 +6,9 @@
 {{- $selector := include "moldau.selector" (list $ $component) | fromYaml }}
 {{- $storage := ternary $.Values.storage (include "moldau.controllerValues" $ | fromJson).storage $isBroker }}
 {{- $current := lookup "apps/v1" "StatefulSet" $.Release.Namespace (fromYaml $metadata).name }}
+{{- if eq (dig "spec" "updateStrategy" "type" "" $current) "RollingUpdate" }}
+{{- fail "This release runs the chart 0.5. Upgrade it to the chart 0.8 first." }}
+{{- end }}
 {{- range dig "spec" "volumeClaimTemplates" list $current }}
 {{- $size := toString .spec.resources.requests.storage }}
 {{- if or (ne (.spec.storageClassName | default "") $storage.className)
@@ -23,9 +26,6 @@ metadata:
     {{- if $isBroker }}
     # Lets an upgrade recognise this cluster under another name.
     moldau/templates: {{ quote $.Template.BasePath }}
-    {{- with include "moldau.lastEarlierRevision" $ }}
-    moldau/last-earlier-revision: {{ quote . }}
-    {{- end }}
     {{- end }}
 spec:
   {{- if not $isBroker }}

@@ -11,9 +11,6 @@
   resources: [secrets]
   resourceNames: {{ include "moldau.generatedSecrets" . | splitList " " | toJson }}
   verbs: [create, patch]
-{{- with include "moldau.earlierRevisions" . }}
-- {apiGroups: [""], resources: [secrets], resourceNames: {{ splitList " " . | toJson }}, verbs: [delete]}
-{{- end }}
 - {apiGroups: [""], resources: [pods], verbs: [list]}
 - {apiGroups: [""], resources: [pods], resourceNames: {{ toJson $pods }}, verbs: [delete]}
 - {apiGroups: [""], resources: [pods/eviction], resourceNames: {{ toJson $pods }}, verbs: [create]}
@@ -59,7 +56,6 @@ spec:
           {{- $script := include "moldau.script" (list . "api" "logins" "check" "secrets" "generate" "cluster" "restarts" "rotation" "rollout") }}
           {{- include "moldau.operatorContainer" (list . $script) | nindent 10 }}
             - {name: REVISION, value: {{ include "moldau.revision" . | quote }}}
-            - {name: EARLIER_REVISIONS, value: {{ include "moldau.earlierRevisions" . | quote }}}
             - {name: ALLOW_BLOCKED_WRITES, value: {{ .Values.allowBlockedWrites | default false | quote }}}
             {{- $sets := printf "%s:broker:0:%d" $name (int .Values.brokers) }}
             {{- if include "moldau.isDedicated" . }}
