@@ -1,12 +1,15 @@
-# The preset `arm64`: this machine's clang, with the Debian 12 libraries that tools/compile/sysroot.py has unpacked.
+# The preset `arm64`: conda-forge's cross compiler and Debian 12's libraries, which tools/compile/sysroot.py has installed.
 set(CMAKE_SYSTEM_NAME Linux)
 set(CMAKE_SYSTEM_PROCESSOR aarch64)
-set(CMAKE_CXX_COMPILER_TARGET aarch64-linux-gnu)
-get_filename_component(CMAKE_SYSROOT ${CMAKE_CURRENT_LIST_DIR}/../build/arm64/sysroot ABSOLUTE)
+get_filename_component(arm64 ${CMAKE_CURRENT_LIST_DIR}/../build/arm64 ABSOLUTE)
+set(CMAKE_CXX_COMPILER ${arm64}/compiler/bin/aarch64-conda-linux-gnu-g++ CACHE FILEPATH "" FORCE)
+set(CMAKE_SYSROOT ${arm64}/sysroot)
 if(NOT EXISTS ${CMAKE_SYSROOT}/installed.txt)
   message(FATAL_ERROR "${CMAKE_SYSROOT} is missing; ./dev build arm64 installs it")
 endif()
-set(MOLDAU_TOOLCHAIN_FLAGS --target=${CMAKE_CXX_COMPILER_TARGET} --sysroot=${CMAKE_SYSROOT})
+# The compiler doesn't know Debian's folders for each architecture.
+set(CMAKE_LIBRARY_ARCHITECTURE aarch64-linux-gnu)
+set(CMAKE_CXX_FLAGS_INIT "-idirafter=/usr/include/aarch64-linux-gnu \"-B${CMAKE_SYSROOT}/usr/lib/aarch64-linux-gnu\"")
 foreach(kind EXE MODULE SHARED)
   set(CMAKE_${kind}_LINKER_FLAGS_INIT -fuse-ld=lld)
 endforeach()

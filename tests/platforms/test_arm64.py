@@ -49,7 +49,8 @@ class UnitTests(unittest.TestCase):
         self.check_program("storage_tests")
 
     def test_crc32c_uses_the_processors_instructions(self):
-        self.assertIn("crc32cx", roots.output("llvm-objdump-19", "-d", BUILD / "src/core/bytes/libmoldau_bytes.a"))
+        objdump = BUILD / "compiler/bin/aarch64-conda-linux-gnu-objdump"
+        self.assertIn("crc32cx", roots.output(objdump, "-d", BUILD / "src/core/bytes/libmoldau_bytes.a"))
 
 
 class Broker(Node):

@@ -1,4 +1,4 @@
-"""`./dev up` in a bare Debian 13."""
+"""`./dev up` in a bare Debian 13 that has micromamba."""
 
 import os
 import shutil
@@ -17,6 +17,13 @@ from tests.platforms import roots
 ROOT = Path(__file__).resolve().parents[2]
 DEV = "/moldau/dev"
 BUILD_SECONDS = 7200
+CERTIFICATES = "/etc/ssl/certs/ca-certificates.crt"
+CERTIFICATE_VARIABLES = dict.fromkeys(("SSL_CERT_FILE", "REQUESTS_CA_BUNDLE", "NODE_EXTRA_CA_CERTS"), "/certificates.crt")
+
+
+def add_micromamba(root):
+    shutil.copy(shutil.which("micromamba"), root / "usr/bin")
+    shutil.copyfile(CERTIFICATES, root / "certificates.crt")
 
 
 def copy_checkout(to):
@@ -50,7 +57,8 @@ class DevUp(Server):
 
     def launch(self):
         shared = {"root/.cache/ccache": roots.CACHE / "trixie-ccache"}
-        environment = {"PATH": roots.PATH, "HOME": "/root", "MOLDAU_JOBS": os.environ.get("MOLDAU_JOBS", "")}
+        environment = {"PATH": roots.PATH, "HOME": "/root", "MOLDAU_JOBS": os.environ.get("MOLDAU_JOBS", ""),
+                       **CERTIFICATE_VARIABLES}
         # The kernel ends apt and the compilers together with the first process of their namespace.
         command = ["unshare", "--pid", "--kill-child",
                    *roots.command_in(self.root, DEV, "up", self.write_properties(), shared=shared)]
@@ -73,6 +81,7 @@ class Debian13(unittest.TestCase):
         roots.make_debian("trixie", cls.root, with_apt=True)
         assert (cls.root / "etc/debian_version").read_text().startswith("13.")
         assert not (cls.root / "usr/bin/python3").exists()
+        add_micromamba(cls.root)
         copy_checkout(cls.root / "moldau")
         cls.up = DevUp(cls.root)
         cls.addClassCleanup(cls.up.kill)

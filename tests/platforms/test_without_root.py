@@ -10,21 +10,19 @@ from pathlib import Path
 from testbed.waiting import wait_until
 
 from tests.platforms import roots
-from tests.platforms.test_debian13 import BUILD_SECONDS, DevUp, copy_checkout
+from tests.platforms.test_debian13 import BUILD_SECONDS, CERTIFICATE_VARIABLES, DevUp, add_micromamba, copy_checkout
 
 USER_ID = 1000
 HOME = "home/user"
 DEV = f"/{HOME}/moldau/dev"
-CERTIFICATES = "/etc/ssl/certs/ca-certificates.crt"
 
 
 def make_root(root):
     roots.make_debian("bookworm", root)
-    for file in ("/etc/hosts", "/etc/resolv.conf", CERTIFICATES):
-        (root / file[1:]).parent.mkdir(parents=True, exist_ok=True)
+    for file in ("/etc/hosts", "/etc/resolv.conf"):
         shutil.copyfile(file, root / file[1:])
     shutil.copytree("/usr/share/zoneinfo", root / "usr/share/zoneinfo", dirs_exist_ok=True)
-    shutil.copy(shutil.which("micromamba"), root / "usr/bin")
+    add_micromamba(root)
     for name, line in (("passwd", f"user:x:{USER_ID}:{USER_ID}::/{HOME}:/bin/sh\n"), ("group", f"user:x:{USER_ID}:\n")):
         with (root / "etc" / name).open("a") as file:
             file.write(line)
@@ -39,7 +37,7 @@ def as_user(root, *words):
     cache.mkdir(exist_ok=True)
     os.chown(cache, USER_ID, USER_ID)
     variables = {"PATH": roots.PATH, "HOME": f"/{HOME}", "MOLDAU_JOBS": os.environ.get("MOLDAU_JOBS", ""),
-                 **dict.fromkeys(("SSL_CERT_FILE", "REQUESTS_CA_BUNDLE", "NODE_EXTRA_CA_CERTS"), CERTIFICATES)}
+                 **CERTIFICATE_VARIABLES}
     return ["unshare", "--pid", "--kill-child", *roots.command_in(
         root, "setpriv", f"--reuid={USER_ID}", f"--regid={USER_ID}", "--clear-groups", "--pdeathsig=keep",
         "env", "-i", "-C", f"/{HOME}", *map("=".join, variables.items()), *words,

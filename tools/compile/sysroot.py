@@ -1,4 +1,4 @@
-"""Unpacks Debian 12's arm64 libraries into build/arm64/sysroot, for the preset `arm64`."""
+"""Installs conda-forge's cross compiler and Debian 12's arm64 libraries into build/arm64, for the preset `arm64`."""
 
 import os
 import shutil
@@ -6,10 +6,14 @@ import subprocess
 import sys
 from pathlib import Path
 
+from tools.compile.compilers import OLDEST_GCC
 from tools.compile.packages import read_list
+from tools.conda.libraries import remove_specs
 
 ROOT = Path(__file__).resolve().parents[2]
 SYSROOT = ROOT / "build" / "arm64" / "sysroot"
+COMPILER = SYSROOT.with_name("compiler")
+COMPILER_PACKAGE = f"gxx_impl_linux-aarch64={OLDEST_GCC}"
 RELEASE = "bookworm"
 
 
@@ -39,9 +43,25 @@ def make_links_relative(root: Path) -> None:
             path.symlink_to(os.path.relpath(root / target.relative_to("/"), path.parent))
 
 
-def main() -> None:
+def install_compiler() -> None:
+    record = COMPILER / "installed.txt"
+    if record.exists() and record.read_text() == COMPILER_PACKAGE:
+        return
+    if not shutil.which("micromamba"):
+        sys.exit("dev: micromamba must be on the PATH; it installs the cross compiler from conda-forge")
+    print(f"dev: installing the cross compiler into {COMPILER}", file=sys.stderr)
+    shutil.rmtree(COMPILER, ignore_errors=True)
+    command = ["micromamba", "create", "--quiet", "--yes", "--prefix", str(COMPILER), "--override-channels",
+               "--channel", "conda-forge", COMPILER_PACKAGE]
+    if subprocess.run(command, stdout=sys.stderr, check=False).returncode != 0:
+        sys.exit(f"dev: this failed: {' '.join(command)}")
+    remove_specs(COMPILER)
+    record.write_text(COMPILER_PACKAGE)
+
+
+def unpack_libraries() -> None:
     names = [line[0] for line in read_list("build.txt") + read_list("test.txt")]
-    packages = ["libstdc++-12-dev", *(name for name in names if name.endswith("-dev"))]
+    packages = [name for name in names if name.endswith("-dev")]
     record = SYSROOT / "installed.txt"
     if record.exists() and record.read_text().split() == packages:
         return
@@ -60,4 +80,5 @@ def main() -> None:
 
 
 if __name__ == "__main__":
-    main()
+    install_compiler()
+    unpack_libraries()

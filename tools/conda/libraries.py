@@ -1,4 +1,4 @@
-"""Installs the sysroot and the libraries that libraries.txt pins into build/conda/libraries."""
+"""Installs the compiler, the sysroot and the libraries that libraries.txt pins into build/conda/libraries."""
 
 import json
 import platform
@@ -31,6 +31,12 @@ def add_missing_files() -> None:
     (PREFIX / "lib/libmariadb.so.3").symlink_to("mariadb/libmariadb.so.3")
 
 
+def remove_specs(prefix: Path) -> None:
+    """conda-forge's specs file makes GCC put its own folder into the search path of everything that it links."""
+    for specs in prefix.glob("lib/gcc/*/*/specs"):
+        specs.unlink()
+
+
 def empty_build_folders() -> None:
     """New headers may be older than the objects, so ninja wouldn't notice them."""
     for build in BUILD.glob("*/"):
@@ -57,13 +63,14 @@ def main() -> int:
             sys.exit("dev: micromamba must be on the PATH; it installs the libraries from conda-forge")
         empty_build_folders()
         shutil.rmtree(PREFIX, ignore_errors=True)
-        print("dev: installing the build's libraries from conda-forge into build/conda", file=sys.stderr)
+        print("dev: installing the compiler and the build's libraries from conda-forge into build/conda", file=sys.stderr)
         command = ["micromamba", "create", "--quiet", "--yes", "--prefix", str(PREFIX), "--override-channels",
                    "--channel", "conda-forge", "--no-deps", "--file", str(PINS)]
         if subprocess.run(command, stdout=sys.stderr, check=False).returncode != 0:
             sys.exit(f"dev: this failed: {' '.join(command)}")
         copy_licences()
         add_missing_files()
+        remove_specs(PREFIX)
         stamp.write_text(wanted)
     return 0
 

@@ -1,4 +1,4 @@
-# The sysroot, libstdc++ and libraries that libraries.py has installed: for the preset `portable`, and for every preset
+# The compiler, sysroot and libraries that libraries.py has installed: for the preset `portable`, and for every preset
 # in a checkout without apt or root.
 get_filename_component(toolchain ${CMAKE_CURRENT_LIST_DIR}/../../build/conda/libraries ABSOLUTE)
 if(NOT EXISTS ${toolchain}/installed.txt)
@@ -9,11 +9,11 @@ set(MOLDAU_GLIBC 2.28 CACHE STRING "pack.py refuses symbols of a later glibc")
 # conda-forge has no static library of this version.
 set(MOLDAU_PROTOBUF_ARCHIVE ${toolchain}/lib/libprotobuf.so CACHE FILEPATH "")
 
+# The machine's own GCC may need a later glibc.
+set(CMAKE_CXX_COMPILER ${toolchain}/bin/x86_64-conda-linux-gnu-g++ CACHE FILEPATH "" FORCE)
 set(CMAKE_SYSROOT ${toolchain}/x86_64-conda-linux-gnu/sysroot)
-file(GLOB gcc ${toolchain}/lib/gcc/x86_64-conda-linux-gnu/12.*)
-set(MOLDAU_TOOLCHAIN_FLAGS --sysroot=${CMAKE_SYSROOT} --gcc-install-dir=${gcc} -isystem ${toolchain}/include)
 # Before 2.34, glibc has threads and dlopen in separate libraries.
-set(CMAKE_CXX_FLAGS_INIT "\"--gcc-install-dir=${gcc}\" -isystem \"${toolchain}/include\" -pthread")
+set(CMAKE_CXX_FLAGS_INIT "-isystem \"${toolchain}/include\" -pthread")
 foreach(kind EXE MODULE SHARED)
   set(CMAKE_${kind}_LINKER_FLAGS_INIT "-fuse-ld=lld \"-L${toolchain}/lib\" \"-Wl,-rpath,${toolchain}/lib\" -ldl")
 endforeach()
