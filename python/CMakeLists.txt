@@ -1,10 +1,10 @@
 # The module moldau._native: the engine of Streams for Python. It is no part of `product`; tests and the wheel build it.
 # A sanitized module can't be loaded into Python.
-find_package(Python3 3.11 COMPONENTS Interpreter QUIET)
+find_package(Python3 3.15 COMPONENTS Interpreter QUIET)
 if(MOLDAU_SANITIZE OR NOT Python3_FOUND)
   return()
 endif()
-# FindPython would need the headers now, and `./dev up` doesn't install them.
+# FindPython would need the headers now, and `./dev up` works without them.
 execute_process(COMMAND ${Python3_EXECUTABLE} -c "import sysconfig; print(sysconfig.get_path('include'), end='')"
                 OUTPUT_VARIABLE python_headers COMMAND_ERROR_IS_FATAL ANY)
 
@@ -27,6 +27,11 @@ endif()
 target_link_libraries(python_binding PRIVATE moldau_topology_driver moldau_client_factory moldau_schema_client moldau_values
                       moldau_streams_rows)
 target_link_options(python_binding PRIVATE -Wl,--version-script=${exports} -Wl,--gc-sections)
+# The process may have loaded an older libstdc++ and libgcc_s, so the module has its own hidden copy of the first. It shares
+# the system's unwinder, but takes libgcc's arithmetic from the archive, which -lgcc puts before libgcc_s.
+target_link_options(python_binding PRIVATE -static-libstdc++ -lgcc)
+# `pip install` copies this file, which must not look for libraries in a folder of the build.
+set_property(TARGET python_binding PROPERTY SKIP_BUILD_RPATH ON)
 moldau_link_hot_code_first(python_binding streams)
 moldau_group_sources(python_binding)
 

@@ -28,7 +28,7 @@ def require_python_headers() -> None:
     code = "import sysconfig; print(sysconfig.get_path('include'), end='')"
     folder = subprocess.run(["python3", "-c", code], capture_output=True, text=True, check=True).stdout
     if not Path(folder, "Python.h").is_file():
-        sys.exit(f"moldau needs Python's headers in {folder}. On Debian, run: sudo apt-get install python3-dev")
+        sys.exit(f"moldau needs Python's headers in {folder}. Install your Python's development package, such as python3-dev")
 
 
 class NativeBuild(BuildHookInterface[Any]):
@@ -44,7 +44,7 @@ class NativeBuild(BuildHookInterface[Any]):
         files = {str(self.tree / part): f"moldau/_program/{part}" for part in ("bin", "lib/moldau", "libexec", "share/moldau")}
         build_data["force_include"] |= files | {str(BUILD / "python" / MODULE): MODULE}
         build_data["pure_python"] = False
-        build_data["tag"] = "cp311-abi3-" + sysconfig.get_platform().replace("-", "_")
+        build_data["tag"] = "cp315-abi3-" + sysconfig.get_platform().replace("-", "_")
 
     def finalize(self, version: str, build_data: dict[str, Any], artifact_path: str) -> None:
         shutil.rmtree(self.tree)

@@ -34,11 +34,11 @@ Version: {version}
 Summary: {summary}
 License: Apache-2.0; the bundled libraries have their own licences, in the folder licenses beside this file
 {classifiers}
-Requires-Python: >=3.9
+Requires-Python: {python}
 Description-Content-Type: text/plain
 
-Installs the command `moldau`, the context manager `moldau.Cluster` and the pytest fixture `moldau_cluster`.
-The package `moldau.streams` needs Python 3.11 or later.
+Installs the command `moldau`, the package `moldau.streams`, the context manager `moldau.Cluster` and the pytest fixture
+`moldau_cluster`.
 """
 WHEEL = """\
 Wheel-Version: 1.0
@@ -55,7 +55,8 @@ class File(NamedTuple):
 
 def format_metadata(version: str) -> str:
     classifiers = "\n".join(f"Classifier: {name}" for name in PROJECT["classifiers"])
-    return METADATA.format(version=version, summary=PROJECT["description"], classifiers=classifiers)
+    return METADATA.format(version=version, summary=PROJECT["description"], classifiers=classifiers,
+                           python=PROJECT["requires-python"])
 
 
 def format_entry_points() -> str:
@@ -100,7 +101,7 @@ def make_wheel(archive: Path, module: Path, output: Path) -> Path:
     program = read_archive(archive)
     platform = json.loads(program[PLATFORM_FILE].content)
     major, minor = platform["glibc"].split(".")[:2]
-    tag = f"py3-none-manylinux_{major}_{minor}_{platform['arch']}"
+    tag = f"cp315-abi3-manylinux_{major}_{minor}_{platform['arch']}"
     release = f"moldau-{platform['version']}"
 
     sources = [*sorted(PACKAGE.rglob("*.py")), PACKAGE / "_native.pyi", PACKAGE / "py.typed"]

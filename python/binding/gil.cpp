@@ -1,7 +1,5 @@
 #include "python/binding/gil.hpp"
 
-#include <unistd.h>
-
 #include <csignal>
 #include <optional>
 #include <utility>
@@ -25,10 +23,8 @@ struct kept_thread_state {
 
   ~kept_thread_state() {
     if (!is_kept || Py_IsInitialized() == 0) return;
-    surviving_exit([] {
-      PyEval_RestoreThread(PyGILState_GetThisThreadState());
-      PyGILState_Release(PyGILState_UNLOCKED);
-    });
+    PyEval_RestoreThread(PyGILState_GetThisThreadState());
+    PyGILState_Release(PyGILState_UNLOCKED);
   }
 };
 thread_local kept_thread_state thread_state;
@@ -57,7 +53,7 @@ with_gil::with_gil() {
   // No error policy may skip a record with this code.
   if (Py_IsInitialized() == 0) throw streams::record_refused(errc::network_exception, "Python has shut down");
   const bool is_new_thread = PyGILState_GetThisThreadState() == nullptr;
-  before_ = surviving_exit(PyGILState_Ensure);
+  before_ = PyGILState_Ensure();
   if (is_new_thread) {
     static_cast<void>(PyGILState_Ensure());
     thread_state.is_kept = true;
@@ -77,7 +73,7 @@ without_gil::without_gil()
       state_(PyEval_SaveThread()) {}
 
 without_gil::~without_gil() {
-  surviving_exit([this] { PyEval_RestoreThread(state_); });
+  PyEval_RestoreThread(state_);
   batch.is_open = was_in_batch_;
   batch.has_gil = had_batch_gil_;
 }
@@ -94,10 +90,6 @@ void end_gil_batch() {
 
 bool is_engine_thread() {
   return thread_state.is_kept;
-}
-
-void sleep_until_exit() {
-  while (true) ::pause();
 }
 
 }  // namespace moldau::python

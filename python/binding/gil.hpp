@@ -1,7 +1,7 @@
 #pragma once
 
-// One module serves Python 3.11 and all later versions.
-#define Py_LIMITED_API 0x030B0000
+// One module serves Python 3.15 and all later versions.
+#define Py_LIMITED_API 0x030F0000
 #include <Python.h>
 
 /// The interpreter's lock. Only stream threads and Python's own threads ever take it, and every call that waits for the
@@ -45,18 +45,5 @@ void remember_signal_mask();
 
 /// Whether the engine started this thread. Call it with the GIL.
 [[nodiscard]] bool is_engine_thread();
-
-[[noreturn]] void sleep_until_exit();
-
-/// Runs a function of Python's C API that may take the GIL. At its exit, Python before 3.14 ends such a thread with
-/// `pthread_exit`, which would abort the process in the next `catch` or destructor.
-template <typename Call>
-auto surviving_exit(Call call) {
-  try {
-    return call();
-  } catch (...) {
-    sleep_until_exit();
-  }
-}
 
 }  // namespace moldau::python

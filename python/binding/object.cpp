@@ -23,7 +23,7 @@ object::object(const object& other) : raw_(other.raw_) {
 void object::drop() noexcept {
   try {
     const with_gil held;
-    surviving_exit([this] { Py_DECREF(raw_); });
+    Py_DECREF(raw_);
   } catch (const streams::record_refused&) {
     // Python has shut down, and the process is about to end.
   }
@@ -60,7 +60,7 @@ std::int64_t object::integer() const {
 }
 
 object object::next() const {
-  PyObject* const item = surviving_exit([this] { return PyIter_Next(raw_); });
+  PyObject* const item = PyIter_Next(raw_);
   return item == nullptr && PyErr_Occurred() == nullptr ? object() : steal(item);
 }
 
@@ -86,8 +86,7 @@ void throw_python_error() {
   Py_XDECREF(type);
   Py_XDECREF(traceback);
   object exception = object::steal(value);
-  PyObject* const described = surviving_exit(
-      [&] { return PyObject_CallFunctionObjArgs(python_support().describe_exception.get(), value, nullptr); });
+  PyObject* const described = PyObject_CallFunctionObjArgs(python_support().describe_exception.get(), value, nullptr);
   // The engine lets no error policy skip a record that fails with `network_exception`.
   if (described == nullptr) {
     PyErr_Clear();

@@ -52,7 +52,7 @@ class object {
 
   template <typename... Objects>
   object operator()(const Objects&... arguments) const {
-    return steal(surviving_exit([&] { return PyObject_CallFunctionObjArgs(raw_, arguments.get()..., nullptr); }));
+    return steal(PyObject_CallFunctionObjArgs(raw_, arguments.get()..., nullptr));
   }
 
  private:

@@ -1,7 +1,5 @@
 """A cluster on the loopback interface, with its data in a temporary folder."""
 
-from __future__ import annotations
-
 import contextlib
 import os
 import re

@@ -1,7 +1,5 @@
 """Reserves loopback ports, and asks the servers on them for their state."""
 
-from __future__ import annotations
-
 import contextlib
 import http.client
 import io

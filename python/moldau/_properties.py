@@ -1,7 +1,5 @@
 """Converts Python values to Kafka's properties, and writes them in Java's file format."""
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Mapping

@@ -1,7 +1,5 @@
 """One server of a cluster: a node or the Connect worker."""
 
-from __future__ import annotations
-
 import os
 import re
 import signal

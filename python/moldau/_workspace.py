@@ -9,8 +9,6 @@ PR_SET_PDEATHSIG doesn't suit: it fires when the starting thread ends, and it re
 that killing every Python process by name spares them.
 """
 
-from __future__ import annotations
-
 import atexit
 import contextlib
 import os
@@ -32,7 +30,7 @@ _pipes_lock = threading.RLock()
 
 
 class Process:
-    """A child process. Before Python 3.11, `subprocess` can't safely start one in another process group."""
+    """A child process. `subprocess` would pass the calling thread's blocked signals on to it."""
 
     def __init__(self, pid: int) -> None:
         self.pid = pid

@@ -1,7 +1,5 @@
 """The fixture `moldau_cluster` and the marker `moldau`. pytest finds this module by the wheel's entry point."""
 
-from __future__ import annotations
-
 from collections.abc import Generator, Iterator
 from typing import Any
 

@@ -1,8 +1,7 @@
-"""The wheel of `./dev package wheel` on Python 3.9. MOLDAU_ARCHIVE names a portable archive that is built already."""
+"""The wheel of `./dev package wheel`. MOLDAU_ARCHIVE names a portable archive that is built already."""
 
 import os
 import re
-import shutil
 from pathlib import Path
 
 from testbed import ROOT, install
@@ -10,25 +9,8 @@ from testbed import ROOT, install
 from tests.packaging.python import test_installed_wheel as installed
 from tests.packaging.python.test_installed_wheel import output_of
 
-OLDEST_PYTHON = "3.9"
-
 
 class PortableWheel(installed.InstalledWheel):
-    requirements = installed.HERE / "requirements-oldest.txt"
-
-    @classmethod
-    def find_python(cls):
-        home = install.PEERS / f"python-{OLDEST_PYTHON}"
-
-        def install_python():
-            assert shutil.which("micromamba"), f"micromamba is missing: it installs Python {OLDEST_PYTHON}"
-            shutil.rmtree(home, ignore_errors=True)
-            install.run("micromamba", "create", "-q", "-y", "-p", home, "--override-channels", "-c", "conda-forge",
-                        f"python={OLDEST_PYTHON}")
-
-        install.step(home.name, [], install_python)
-        return home / "bin/python"
-
     @classmethod
     def make_wheel(cls):
         if os.environ.get("MOLDAU_ARCHIVE"):
@@ -61,13 +43,11 @@ class PortableWheel(installed.InstalledWheel):
         self.assertIn("OK", output_of("wheel", "unpack", self.wheel, **self.options))
 
     def test_types_are_strict_and_reach_users(self):
-        # moldau.streams can't be imported before Python 3.11, so it is checked for that version.
-        output_of("mypy", "--strict", "--exclude", "/moldau/streams/", "-p", "moldau", **self.options)
-        output_of("mypy", "--strict", "--python-version", "3.11", "-p", "moldau", **self.options)
+        output_of("mypy", "--strict", "-p", "moldau", **self.options)
         (self.work / "user.py").write_text("import moldau\nport: str = moldau.Cluster().nodes[0].port\n")
         self.assertIn('expression has type "int"', output_of("mypy", "--strict", "user.py", status=1, **self.options))
         (self.work / "flow.py").write_text("import dataclasses, moldau.streams as ms\n"
                                            "@dataclasses.dataclass\nclass Order:\n    shop: str\n"
                                            "ms.Builder().stream('in', value=Order).map_values(lambda order: order.shoq)\n")
         self.assertIn('"Order" has no attribute "shoq"',
-                      output_of("mypy", "--strict", "--python-version", "3.11", "flow.py", status=1, **self.options))
+                      output_of("mypy", "--strict", "flow.py", status=1, **self.options))

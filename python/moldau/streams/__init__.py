@@ -10,11 +10,6 @@
 `TopologyDriver` runs the same topology in a test, without a broker.
 """
 
-import sys
-
-if sys.version_info < (3, 11):
-    raise ImportError("moldau.streams needs Python 3.11 or later")
-
 from ._application import Application, Metrics, RestoreProgress
 from ._avro import Avro, SchemaRegistry
 from ._builder import Builder

@@ -1,7 +1,5 @@
 """Inspects annotations: generic dataclasses, and those that only pydantic can convert."""
 
-from __future__ import annotations
-
 import dataclasses
 import importlib
 import typing

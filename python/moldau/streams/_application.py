@@ -1,7 +1,5 @@
 """Runs a topology on a cluster."""
 
-from __future__ import annotations
-
 import logging
 import os
 from collections.abc import Callable, Mapping, Sequence

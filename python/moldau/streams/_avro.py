@@ -1,7 +1,5 @@
 """Avro in Confluent's format, with a schema registry."""
 
-from __future__ import annotations
-
 import copy
 import json
 import os

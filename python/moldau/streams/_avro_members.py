@@ -1,7 +1,5 @@
 """The members of Avro's records, for state that outlives a change of its schema."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 from typing import Any

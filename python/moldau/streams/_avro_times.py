@@ -1,7 +1,5 @@
 """Converts between the numbers of Avro's logical types and dates, times and timestamps."""
 
-from __future__ import annotations
-
 import functools
 import typing
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """Converts a value's parts by their types in an Avro schema. The native serde takes only plain values that fit exactly."""
 
-from __future__ import annotations
-
 import json
 import struct
 import uuid

@@ -4,8 +4,6 @@ Waiting records are kept in a store, which is committed with their offsets. So b
 guarantee, and a commit never waits for a batch. Closing the application finishes the batches.
 """
 
-from __future__ import annotations
-
 import asyncio
 import base64
 import functools

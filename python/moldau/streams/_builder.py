@@ -1,7 +1,5 @@
 """The start of a topology."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from datetime import timedelta
 from typing import Any, Literal, Union, overload

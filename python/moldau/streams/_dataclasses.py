@@ -1,7 +1,5 @@
 """Converts between annotated types, such as dataclasses, and the plain values of JSON or Avro."""
 
-from __future__ import annotations
-
 import collections
 import copy
 import dataclasses

@@ -1,7 +1,5 @@
 """Runs a topology in a test."""
 
-from __future__ import annotations
-
 import contextlib
 import contextvars
 import re

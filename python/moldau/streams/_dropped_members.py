@@ -1,7 +1,5 @@
 """Warns if a value that is passed on loses the members that its type doesn't know."""
 
-from __future__ import annotations
-
 import json
 import logging
 from collections.abc import Iterator

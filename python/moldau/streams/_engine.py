@@ -1,7 +1,5 @@
 """The life of one instance of the engine: its two Python threads, the interpreter's exit, and forks."""
 
-from __future__ import annotations
-
 import atexit
 import logging
 import os

@@ -1,7 +1,5 @@
 """Exceptions, and the policies for records that fail."""
 
-from __future__ import annotations
-
 import collections
 import enum
 import os

@@ -4,8 +4,6 @@ The Python code here defines their results. The engine calls it for other format
 field, an escape or a very long number.
 """
 
-from __future__ import annotations
-
 import decimal
 import enum
 import inspect

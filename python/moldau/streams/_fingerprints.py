@@ -5,8 +5,6 @@ comments, annotations and local names don't count, nor does Python's version. Co
 descriptions must never change.
 """
 
-from __future__ import annotations
-
 import ast
 import enum
 import functools

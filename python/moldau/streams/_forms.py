@@ -1,7 +1,5 @@
 """Walks a typed value together with its JSON form."""
 
-from __future__ import annotations
-
 import dataclasses
 import functools
 import logging

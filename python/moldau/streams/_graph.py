@@ -1,7 +1,5 @@
 """The state that a builder shares with its streams and tables."""
 
-from __future__ import annotations
-
 import inspect
 from collections.abc import Callable
 from typing import Any, NamedTuple

@@ -1,7 +1,5 @@
 """Aggregates of grouped streams and tables, with or without windows."""
 
-from __future__ import annotations
-
 import dataclasses
 from collections.abc import Callable
 from dataclasses import dataclass

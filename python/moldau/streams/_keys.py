@@ -1,7 +1,5 @@
 """Gives keys that are equal in Python the same bytes, whoever wrote them."""
 
-from __future__ import annotations
-
 import zlib
 from datetime import datetime, timezone
 from decimal import Decimal

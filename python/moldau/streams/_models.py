@@ -1,7 +1,5 @@
 """Converts between pydantic's models and plain values."""
 
-from __future__ import annotations
-
 import dataclasses
 from collections import deque
 from decimal import Decimal

@@ -1,7 +1,5 @@
 """JSON's numbers, and numpy's."""
 
-from __future__ import annotations
-
 import operator
 import sys
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """Windows, suppressions and the options of stores."""
 
-from __future__ import annotations
-
 import dataclasses
 from collections.abc import Mapping
 from dataclasses import dataclass

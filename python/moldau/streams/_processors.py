@@ -1,7 +1,5 @@
 """Nodes of your own, with stores and punctuation: Kafka's Processor API."""
 
-from __future__ import annotations
-
 import abc
 from collections.abc import Callable, Iterator
 from datetime import timedelta

@@ -1,7 +1,5 @@
 """Reads of a running application's stores: Kafka's interactive queries."""
 
-from __future__ import annotations
-
 import dataclasses
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Records and windowed keys, as functions and tests see them."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Any, Generic, NamedTuple

@@ -1,7 +1,5 @@
 """Edition 2027's checks of the results of a program's functions."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from typing import Any
 

@@ -1,7 +1,5 @@
 """The serde that reads the topics of connectors as rows."""
 
-from __future__ import annotations
-
 import base64
 import enum
 import re

@@ -1,7 +1,5 @@
 """Serdes: the formats of keys and values in topics and stores."""
 
-from __future__ import annotations
-
 import contextlib
 import copy
 import dataclasses

@@ -1,7 +1,5 @@
 """Takes Ctrl-C and SIGTERM while an application runs, in this process only."""
 
-from __future__ import annotations
-
 import contextlib
 import os
 import signal

@@ -1,7 +1,5 @@
 """The processor behind `Stream.map_with_state`."""
 
-from __future__ import annotations
-
 from ._graph import Function
 from ._processors import Processor
 from ._records import Record

@@ -1,7 +1,5 @@
 """Streams of records, and their steps."""
 
-from __future__ import annotations
-
 import dataclasses
 import functools
 from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence

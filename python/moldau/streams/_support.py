@@ -1,7 +1,5 @@
 """The names that the native module uses."""
 
-from __future__ import annotations
-
 import contextlib
 import math
 import sys

@@ -1,7 +1,5 @@
 """Tables, and their steps."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Any, Generic, overload
 

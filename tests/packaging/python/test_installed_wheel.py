@@ -19,7 +19,10 @@ from testbed.probes import serves_clients
 from testbed.readme import check_readme_example
 from testbed.waiting import wait_until
 
+from tests.packaging.install.support import system_runtime
+
 HERE = Path(__file__).resolve().parent
+REQUIREMENTS = HERE / "requirements.txt"
 MAKE_WHEEL = ROOT / "packaging/python/make_wheel.py"
 
 
@@ -30,12 +33,6 @@ def output_of(*command, status=0, timeout=1200, **options):
 
 
 class InstalledWheel(unittest.TestCase):
-    requirements = HERE / "requirements.txt"
-
-    @classmethod
-    def find_python(cls):
-        return sys.executable
-
     @classmethod
     def make_wheel(cls):
         """Returns the archive and the wheel."""
@@ -53,14 +50,14 @@ class InstalledWheel(unittest.TestCase):
         cls.environment = {name: value for name, value in os.environ.items()
                            if not name.startswith(("PYTHON", "MOLDAU", "PYTEST")) and not name.lower().endswith("_proxy")}
         cls.environment["PATH"] = f"{cls.bin}:/usr/bin:/bin"
-        output_of(cls.find_python(), "-m", "venv", cls.bin.parent, env=cls.environment)
+        output_of(sys.executable, "-m", "venv", cls.bin.parent, env=cls.environment)
         pip = [cls.bin / "python", "-m", "pip", "--disable-pip-version-check", "-q"]
         name = f"wheel-tests-{next((cls.bin.parent / 'lib').iterdir()).name}"
         downloads = install.PEERS / name
-        install.step(name, [cls.requirements],
-                     lambda: install.run(*pip, "download", "-d", downloads, "-r", cls.requirements))
+        install.step(name, [REQUIREMENTS],
+                     lambda: install.run(*pip, "download", "-d", downloads, "-r", REQUIREMENTS))
         output_of(*pip, "install", "--no-index", cls.wheel, env=cls.environment)
-        output_of(*pip, "install", "--no-index", "--no-compile", "--find-links", downloads, "-r", cls.requirements,
+        output_of(*pip, "install", "--no-index", "--no-compile", "--find-links", downloads, "-r", REQUIREMENTS,
                   env=cls.environment)
 
     def setUp(self):
@@ -85,7 +82,7 @@ class InstalledWheel(unittest.TestCase):
         with tarfile.open(self.archive) as archive:
             platform = json.load(archive.extractfile(f"{self.archive.name[:-7]}/share/moldau/platform.json"))
         release = f"moldau-{platform['version']}"
-        tag = f"py3-none-manylinux_{platform['glibc'].replace('.', '_')}_{platform['arch']}"
+        tag = f"cp315-abi3-manylinux_{platform['glibc'].replace('.', '_')}_{platform['arch']}"
         self.assertEqual(self.wheel.name, f"{release}-{tag}.whl")
         with zipfile.ZipFile(self.wheel) as wheel:
             self.assertIn(f"Tag: {tag}\n", wheel.read(f"{release}.dist-info/WHEEL").decode())
@@ -134,12 +131,8 @@ class InstalledWheel(unittest.TestCase):
         examples = ROOT / "docs/guide/streams/examples"
         for file in (examples / "revenue.py", examples / "test_revenue.py", ROOT / "tests/streams/python/example_run.py"):
             shutil.copy(file, self.work)
-        if self.find_python() == sys.executable:
-            self.options["env"]["STREAMS_PYTHON"] = str(self.bin / "python")
-            self.pytest("test_revenue.py")
-        else:
-            self.options["env"]["STREAMS_PYTHON"] = sys.executable
-            self.assertIn("needs Python 3.11", output_of("python", "revenue.py", status=1, **self.options))
+        self.pytest("test_revenue.py")
+        self.options["env"]["SYSTEM_RUNTIME"] = " ".join(map(str, system_runtime()))
         self.run_cases("streams_cases.py")
 
     def test_lifetime(self):
