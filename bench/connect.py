@@ -67,7 +67,7 @@ INSERT = 'INSERT INTO "public"."copy" ("id","customer","name","price","paid") VA
 def build_rows_program() -> None:
     ROWS_PROGRAM.mkdir(parents=True, exist_ok=True)
     flags = install.run("pkg-config", "--cflags", "--libs", "libpq").split()
-    install.run("clang-19", "-O2", machine.HERE / "connect" / "rows.c", "-o", ROWS_PROGRAM / "rows", *flags,
+    install.run("gcc", "-O2", machine.HERE / "connect" / "rows.c", "-o", ROWS_PROGRAM / "rows", *flags,
                         attempts=1)
 
 

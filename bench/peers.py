@@ -17,8 +17,7 @@ FRANZ = install.PEERS / "franz-loop"
 
 
 def build_library():
-    for package, program in (("make", "make"), ("g++", "c++")):
-        install.apt(package, program)
+    install.apt("make", "make")
     if not shutil.which("cargo"):
         raise SystemExit("cargo of Rust 1.100 must be on the PATH: it fetches librdkafka's source")
     with tempfile.TemporaryDirectory() as folder:
@@ -36,7 +35,7 @@ def build_library():
 
 
 def build_loop():
-    install.run("clang-19", "-O2", "-std=gnu11", "-Wall", "-I", SOURCE / "src", "-o", LOOP,
+    install.run("gcc", "-O2", "-std=gnu11", "-Wall", "-I", SOURCE / "src", "-o", LOOP,
                 HERE / "librdkafka" / "loop.c", SOURCE / "src" / "librdkafka.a", "-llz4", "-lzstd", "-lz", "-lm", "-lpthread", "-ldl",
                 attempts=1)
 

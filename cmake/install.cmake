@@ -8,8 +8,19 @@
 include(CMakePackageConfigHelpers)
 # The number in the libraries' file names. Raise it when a public struct changes: programs that were linked before keep
 # the library that they were built for, which is in the Debian package libmoldau<number>.
-set(MOLDAU_ABI 2)
+set(MOLDAU_ABI 3)
 set(MOLDAU_CMAKE_DIR ${CMAKE_INSTALL_LIBDIR}/cmake/moldau)
+# The system's libstdc++ may be older than the compiler's, so an installation brings that one. The program and the
+# libraries have a copy each, because they are installed separately. The system's other programs don't look in these folders.
+set(MOLDAU_PROGRAM_RUNTIME lib/moldau/runtime)
+set(MOLDAU_LIBRARY_RUNTIME libmoldau${MOLDAU_ABI})
+set(built_runtime ${PROJECT_BINARY_DIR}/${MOLDAU_PROGRAM_RUNTIME})
+
+# moldau_install_runtime(folder word...): installs the compiler's libraries. The words are further arguments of install().
+function(moldau_install_runtime folder)
+  install(FILES ${built_runtime}/libstdc++.so.6 ${built_runtime}/libgcc_s.so.1
+                ${PROJECT_SOURCE_DIR}/packaging/gcc-runtime-LICENSE.txt DESTINATION ${folder} ${ARGN})
+endfunction()
 
 # moldau_version_script(file namespace...): gives the visible symbols of these namespaces their version, and hides all
 # others. Hidden visibility isn't enough: the standard library and Boost declare their own templates visible.
@@ -27,8 +38,7 @@ function(moldau_version_script file)
       string(APPEND patterns "    _Z${prefix}${mangled}*;\n")
     endforeach()
   endforeach()
-  # Linked programs ask for this name, so it doesn't follow the release's number.
-  file(CONFIGURE OUTPUT ${file} CONTENT "MOLDAU_0 {\n  global:\n${patterns}  local: *;\n};\n")
+  file(CONFIGURE OUTPUT ${file} CONTENT "MOLDAU_${MOLDAU_ABI} {\n  global:\n${patterns}  local: *;\n};\n")
 endfunction()
 
 # moldau_shared_library(name OBJECTS a b DEPS c d NAMESPACE ns... DESCRIPTION text LINKS e): libmoldau_<name>.so of all
@@ -54,7 +64,8 @@ function(moldau_shared_library name)
   add_dependencies(product ${target})
   set_target_properties(${target} PROPERTIES
     OUTPUT_NAME moldau_${name} EXPORT_NAME ${name} VERSION ${MOLDAU_ABI}.0.0 SOVERSION ${MOLDAU_ABI}
-    LINKER_LANGUAGE CXX LINK_DEPENDS ${map} INSTALL_RPATH $ORIGIN)
+    LINKER_LANGUAGE CXX LINK_DEPENDS ${map}
+    BUILD_WITH_INSTALL_RPATH ON INSTALL_RPATH "$ORIGIN;$ORIGIN/${MOLDAU_LIBRARY_RUNTIME}")
   target_link_options(${target} PRIVATE -Wl,--version-script=${map} -Wl,-z,defs -Wl,--gc-sections)
   foreach(each IN LISTS arg_LINKS)
     target_link_libraries(${target} PUBLIC moldau_${each}_shared)
@@ -85,6 +96,23 @@ if(MOLDAU_SANITIZE)
   return()
 endif()
 
+file(MAKE_DIRECTORY ${built_runtime})
+foreach(library libstdc++.so.6 libgcc_s.so.1)
+  execute_process(COMMAND ${CMAKE_STRIP} --strip-unneeded -o ${built_runtime}/${library}
+                          ${MOLDAU_CXX_RUNTIME}/${library} COMMAND_ERROR_IS_FATAL ANY)
+  set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${MOLDAU_CXX_RUNTIME}/${library})
+endforeach()
+
+# Plug-ins and the SQL engine use the libstdc++ that their program has loaded.
+moldau_install_runtime(${MOLDAU_PROGRAM_RUNTIME} COMPONENT program)
+set(helper_programs moldau-demo moldau-view shop-revenue)
+set_target_properties(moldau PROPERTIES INSTALL_RPATH $ORIGIN/../${MOLDAU_PROGRAM_RUNTIME})
+set_target_properties(${helper_programs} PROPERTIES INSTALL_RPATH $ORIGIN/../../${MOLDAU_PROGRAM_RUNTIME})
+# Otherwise CMake would end their search path in the build folder with an empty entry, which means the working directory.
+set_target_properties(moldau ${helper_programs} PROPERTIES BUILD_WITH_INSTALL_RPATH ON)
+# DT_RPATH, unlike DT_RUNPATH, takes precedence over an older libstdc++ in the user's LD_LIBRARY_PATH.
+set_property(TARGET moldau ${helper_programs} APPEND PROPERTY LINK_OPTIONS -Wl,--disable-new-dtags)
+
 # It also exports the classes of moldau/core, and rt::detached_frames::current for the other libraries.
 moldau_shared_library(client
   OBJECTS client client_first client_factory
@@ -92,6 +120,11 @@ moldau_shared_library(client
   NAMESPACE moldau
   DESCRIPTION "Kafka client: producer, consumer, admin")
 target_sources(moldau_client_shared PRIVATE ${PROJECT_SOURCE_DIR}/src/client/shared_library/defaults.cpp)
+set(library_runtime ${CMAKE_INSTALL_LIBDIR}/${MOLDAU_LIBRARY_RUNTIME})
+moldau_install_runtime(${library_runtime} COMPONENT client)
+moldau_install_runtime(${library_runtime} COMPONENT debian_runtime EXCLUDE_FROM_ALL)
+# A program loads libstdc++ before the libraries can ask for theirs, so it needs the folder too. moldau.pc.in does the same.
+target_link_options(moldau_client_shared INTERFACE "$<INSTALL_INTERFACE:LINKER:-rpath,$<INSTALL_PREFIX>/${library_runtime}>")
 install(DIRECTORY include/moldau/core include/moldau/client DESTINATION ${CMAKE_INSTALL_INCLUDEDIR}/moldau
         COMPONENT client)
 install(DIRECTORY include/moldau_adapters DESTINATION ${CMAKE_INSTALL_INCLUDEDIR} COMPONENT client)
@@ -136,12 +169,5 @@ install(DIRECTORY include/moldau/core include/moldau/connect DESTINATION ${CMAKE
 configure_package_config_file(cmake/moldauConfig.cmake.in ${CMAKE_CURRENT_BINARY_DIR}/moldauConfig.cmake
                               INSTALL_DESTINATION ${MOLDAU_CMAKE_DIR})
 write_basic_package_version_file(${CMAKE_CURRENT_BINARY_DIR}/moldauConfigVersion.cmake COMPATIBILITY SameMajorVersion)
-file(APPEND ${CMAKE_CURRENT_BINARY_DIR}/moldauConfigVersion.cmake [[
-# Releases 0.1 to 0.3 all called themselves 0.1.0. Projects that ask for exactly that, or a range from it, keep working.
-if(PACKAGE_FIND_VERSION VERSION_EQUAL 0.1)
-  set(PACKAGE_VERSION_COMPATIBLE TRUE)
-  set(PACKAGE_VERSION_EXACT TRUE)
-endif()
-]])
 install(FILES ${CMAKE_CURRENT_BINARY_DIR}/moldauConfig.cmake ${CMAKE_CURRENT_BINARY_DIR}/moldauConfigVersion.cmake
         DESTINATION ${MOLDAU_CMAKE_DIR} COMPONENT client)

@@ -4,7 +4,6 @@ option(MOLDAU_STREAMS "Also offer moldau::streams, which needs RocksDB" OFF)
 option(MOLDAU_SCHEMA "Also offer moldau::schema: the schema registry's client and serdes" OFF)
 
 set(MOLDAU_TESTS OFF)
-set(MOLDAU_PRECOMPILE OFF)
 set(MOLDAU_UNITY ON)
 include(${CMAKE_CURRENT_LIST_DIR}/moldau.cmake)
 

@@ -13,7 +13,8 @@ function(moldau_connector name)
   moldau_compile(${target}_code COLD ${arg_COLD} HOT ${arg_HOT})
   add_library(${target} MODULE $<TARGET_OBJECTS:${target}_code>)
   set_target_properties(${target} PROPERTIES
-    PREFIX "" OUTPUT_NAME ${name} LIBRARY_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/lib/connectors LINKER_LANGUAGE CXX)
+    PREFIX "" OUTPUT_NAME ${name} LIBRARY_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/lib/connectors LINKER_LANGUAGE CXX
+    BUILD_WITH_INSTALL_RPATH ON)
   target_link_libraries(${target} PRIVATE ${target}_code)
   target_link_options(${target} PRIVATE -Wl,--version-script=${CMAKE_SOURCE_DIR}/connectors/exports.map)
   set_target_properties(${target} PROPERTIES LINK_DEPENDS ${CMAKE_SOURCE_DIR}/connectors/exports.map)

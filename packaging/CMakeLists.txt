@@ -71,9 +71,6 @@ set(CPACK_COMPONENT_DEBIAN_RUNTIME_GROUP runtime)
 set(CPACK_DEBIAN_RUNTIME_PACKAGE_NAME ${runtime_package})
 set(CPACK_DEBIAN_RUNTIME_PACKAGE_SECTION libs)
 set(CPACK_DEBIAN_RUNTIME_DESCRIPTION "The client, Streams, schema and testing libraries, for the programs that link them.")
-# Release 0.4 had these files in libmoldau-dev. There is no Breaks, because apt would also apply it to release 0.3 and
-# remove that package with its own libraries.
-set(CPACK_DEBIAN_RUNTIME_PACKAGE_REPLACES "libmoldau-dev (<< 0.5.0)")
 # The client loads Kerberos at its first GSSAPI login.
 set(CPACK_DEBIAN_RUNTIME_PACKAGE_RECOMMENDS libgssapi-krb5-2)
 set(CPACK_DEBIAN_RUNTIME_PACKAGE_CONTROL_EXTRA ${CMAKE_CURRENT_SOURCE_DIR}/debian/triggers)
@@ -84,9 +81,6 @@ endforeach()
 set(CPACK_DEBIAN_DEVELOPMENT_PACKAGE_NAME libmoldau-dev)
 set(CPACK_DEBIAN_DEVELOPMENT_PACKAGE_SECTION libdevel)
 set(CPACK_DEBIAN_DEVELOPMENT_DESCRIPTION "The headers and build files of the libraries, and Connect's headers.")
-# The upgrade keeps the libraries of release 0.3 (see preinst). They need libdate-tz3, and apt keeps suggested packages.
-set(CPACK_DEBIAN_DEVELOPMENT_PACKAGE_SUGGESTS "nlohmann-json3-dev, libprotobuf-dev, libdate-tz3")
-set(CPACK_DEBIAN_DEVELOPMENT_PACKAGE_CONTROL_EXTRA preinst postinst postrm)
-list(TRANSFORM CPACK_DEBIAN_DEVELOPMENT_PACKAGE_CONTROL_EXTRA PREPEND ${CMAKE_CURRENT_SOURCE_DIR}/debian/development/)
+set(CPACK_DEBIAN_DEVELOPMENT_PACKAGE_SUGGESTS "nlohmann-json3-dev, libprotobuf-dev")
 set(CPACK_PRE_BUILD_SCRIPTS ${CMAKE_CURRENT_SOURCE_DIR}/split_libraries.cmake)
 include(CPack)

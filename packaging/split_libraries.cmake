@@ -4,4 +4,5 @@ file(GLOB_RECURSE libraries ${CPACK_TEMPORARY_DIRECTORY}/development/libmoldau_*
 if(NOT libraries)
   message(FATAL_ERROR "there are no shared libraries in ${CPACK_TEMPORARY_DIRECTORY}/development")
 endif()
-file(REMOVE ${libraries})
+file(GLOB compiler_libraries ${CPACK_TEMPORARY_DIRECTORY}/development/usr/lib*/${CPACK_DEBIAN_RUNTIME_PACKAGE_NAME})
+file(REMOVE_RECURSE ${libraries} ${compiler_libraries})

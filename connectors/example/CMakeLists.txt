@@ -8,7 +8,7 @@ if(COMMAND moldau_connector)
   return()
 endif()
 
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(example_connector LANGUAGES CXX)
 add_library(example MODULE counter.cpp)
 target_include_directories(example PRIVATE ${MOLDAU_INCLUDE})

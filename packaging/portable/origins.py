@@ -3,7 +3,6 @@
 import json
 import platform
 import re
-import subprocess
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Protocol
@@ -28,9 +27,6 @@ class Origin(Protocol):
     compiled_in: tuple[str, ...]
 
     def package(self, name: str) -> Package: ...
-
-    def resolve(self, library: Path) -> Path:
-        """The packaged file behind a library's name."""
 
     def owners(self, files: list[Path]) -> set[str]:
         """The names of the packages that installed these files."""
@@ -60,13 +56,6 @@ class Debian:
         named = set(re.findall(r"/usr/share/common-licenses/[-+.\w]*\w", notice.read_text(errors="replace")))
         return Package(name, version, (notice, *sorted(path for path in map(Path, named) if path.is_file())))
 
-    def resolve(self, library: Path) -> Path:
-        # Installing a newer GCC can point the link at a library that has no package, and so no known licence.
-        for path in (library.resolve(), *sorted(library.parent.glob(f"{library.name}.*"))):
-            if subprocess.run(["dpkg-query", "--search", dpkg_pattern(path)], capture_output=True).returncode == 0:
-                return path
-        raise PackError(f"{library} belongs to no Debian package")
-
     def owners(self, files: list[Path]) -> set[str]:
         return {line.split(":")[0] for line in run("dpkg-query", "--search", *map(dpkg_pattern, files)).splitlines()}
 
@@ -87,16 +76,10 @@ class Conda:
         record = self.records[name]
         # tools/conda/libraries.py has copied them there.
         licences = tuple(sorted(path for path in (self.prefix / "licenses" / name).rglob("*") if path.is_file()))
-        if record["license"] == "GPL-3.0-only WITH GCC-exception-3.1":
-            licences += (Path("/usr/share/common-licenses/GPL-3"),
-                         self.prefix / "share/licenses/gcc-libs/RUNTIME.LIBRARY.EXCEPTION")
         # SQLite is in the public domain, with a "blessing" in place of a licence.
         if not licences and record["license"] != "blessing":
             raise PackError(f"conda-forge's package {name} came without its licence")
         return Package(name, f"{record['version']} ({record['build']}), {record['license']}", licences)
-
-    def resolve(self, library: Path) -> Path:
-        return library.resolve()
 
     def owners(self, files: list[Path]) -> set[str]:
         owner = {file: name for name, record in self.records.items() for file in record["files"]}

@@ -23,6 +23,7 @@ ROOT = Path(__file__).resolve().parents[2]
 DATABASE_LIBRARIES = ("libmariadb.so.3", "libmongoc-1.0.so.0", "libpq.so.5", "libsqlite3.so.0")
 PARQUET = "lib/moldau/connectors/parquet"
 SQL = "lib/moldau/sql"
+RUNTIME = "lib/moldau/runtime"
 MARIADB_PLUGINS = ("caching_sha2_password.so", "client_ed25519.so", "dialog.so", "mysql_clear_password.so",
                    "sha256_password.so")
 LICENCES_INTRODUCTION = """\
@@ -31,6 +32,7 @@ which publishes their sources. Each package's folder here has its licence. The s
 files, which you may replace; only the paths at which they look for other files were changed.
 Apache Arrow's libraries are from its makers; their licence is in lib/moldau/connectors/parquet.
 So is DuckDB's library; its licences are in lib/moldau/sql.
+libstdc++ and libgcc_s are the compiler's; their licence is in lib/moldau/runtime.
 
 """
 
@@ -53,8 +55,8 @@ def install_product(build: Path, tree: Path) -> None:
                  *(f"lib/moldau/connectors/{name}.so" for name in sorted(connectors))):
         if not (tree / name).is_file():
             raise PackError(f"{build} isn't finished: it lacks {name}")
-    # Arrow's and DuckDB's libraries join the others, where every file of the archive looks for them.
-    for library in (*(tree / PARQUET).glob("lib*.so.*"), tree / SQL / "libduckdb.so"):
+    # Arrow's, DuckDB's and the compiler's libraries join the others, where every file of the archive looks for them.
+    for library in (*(tree / PARQUET).glob("lib*.so.*"), tree / SQL / "libduckdb.so", *(tree / RUNTIME).glob("lib*.so.*")):
         library.rename(tree / "lib" / library.name)
 
 
@@ -74,7 +76,7 @@ def bundle_libraries(tree: Path, origin: Origin) -> list[Path]:
         if not source.is_file():
             raise PackError(f"{user} needs {source.name}, which isn't in {source.parent}")
         target.parent.mkdir(exist_ok=True)
-        original = origin.resolve(source)
+        original = source.resolve()
         shutil.copyfile(original, target)
         originals.append(original)
         pending.append(target)

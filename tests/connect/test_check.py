@@ -1,7 +1,6 @@
 """`moldau connect check`, which needs no worker, and a broker only to preview a sink."""
 
 import json
-import shutil
 import socket
 import sqlite3
 import tempfile
@@ -54,8 +53,7 @@ class Check(unittest.TestCase):
     def test_the_guides_transform_filters_decimals(self):
         (code,), (build,), (lines,) = (fenced_blocks("connect/transforms.md", one) for one in ("cpp", "sh", "properties"))
         (self.folder / "minimum.cpp").write_text(code)
-        run_shell(build if shutil.which("g++") else build.replace("g++", "clang++-19"), self.folder,
-                  {"CPATH": str(ROOT / "include")})
+        run_shell(build, self.folder, {"CPATH": str(ROOT / "include")})
         with closing(sqlite3.connect(self.folder / "shop.db")) as database:
             database.executescript("create table t (id integer, amount decimal(9,2));"
                                    "insert into t values (1, 9.99), (2, 10.5)")

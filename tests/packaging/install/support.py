@@ -1,9 +1,12 @@
 """Helpers of the tests of the installed product."""
 
 import json
+import os
 import platform
+import re
 import socket
 import subprocess
+from pathlib import Path
 
 
 def run(*words, **how):
@@ -12,6 +15,20 @@ def run(*words, **how):
     if done.returncode != 0:
         raise AssertionError(f"{' '.join(map(str, words))}: exit code {done.returncode}\n{done.stdout}{done.stderr}")
     return done.stdout
+
+
+def runtime_folders(file, **variables):
+    """The folders from which the loader takes libstdc++ and libgcc_s for this program or library."""
+    environment = {name: text for name, text in os.environ.items() if name != "LD_LIBRARY_PATH"} | variables
+    found = re.findall(r"lib(?:stdc\+\+|gcc_s)\.so\.\d => (.+) \(0x", run("ldd", file, env=environment))
+    assert len(found) == 2, found
+    return {Path(path).resolve().parent for path in found}
+
+
+def system_runtime():
+    """Debian's own libstdc++ and libgcc_s, even where a newer GCC has taken over their names."""
+    files = map(Path, run("dpkg-query", "--listfiles", "libstdc++6", "libgcc-s1").splitlines())
+    return [path for path in files if re.fullmatch(r"libstdc\+\+\.so\.6\.[\d.]+|libgcc_s\.so\.1", path.name)]
 
 
 def read_yaml(path):

@@ -8,7 +8,7 @@ import re
 import sys
 from pathlib import Path
 
-from support import run
+from support import run, runtime_folders
 from testbed.cases import WithFolder
 from testbed.node import Node
 
@@ -17,9 +17,6 @@ from tests.streams.test_examples import PRINTED
 TESTS = Path(__file__).resolve().parents[2]
 GUIDE = TESTS.parent / "docs" / "guide"
 OUTSIDE = TESTS / "packaging" / "install" / "outside"
-GCC = "g++"
-OLDEST_GCC = "g++-12"
-CLANG = "clang++-19"
 WARNINGS = ("-Wall", "-Wextra", "-Werror", "-Wno-missing-field-initializers")
 
 
@@ -36,18 +33,16 @@ class Installed(WithFolder):
     def flags(self, which, library):
         return run("pkg-config", which, f"moldau-{library}", env=self.environment).split()
 
-    def build(self, compiler, library, sources, prefix=""):
+    def build(self, library, sources, prefix=""):
         """Returns the folder of the programs. Headers that several sources include are compiled once."""
-        folder = self.folder / compiler / library
+        folder = self.folder / library
         folder.mkdir(parents=True, exist_ok=True)
-        command = [compiler, *WARNINGS, *self.flags("--cflags", library)]
+        command = ["g++", *WARNINGS, *self.flags("--cflags", library)]
         if len(sources) > 1:
             included = [name for source in sources for name in re.findall(r"#include <(.+)>", source.read_text())]
             header = folder / "shared.hpp"
             shared = [name for name in dict.fromkeys(included) if included.count(name) > 1]
             header.write_text("".join(f"#include <{name}>\n" for name in shared))
-            if compiler == CLANG:
-                command.append("-fpch-instantiate-templates")
             run(*command, "-x", "c++-header", header, "-o", f"{header}.gch")
             command += ["-include", header]
         for source in sources:
@@ -55,9 +50,7 @@ class Installed(WithFolder):
         return folder
 
 
-class SomeWithGcc(Installed):
-    """The project's own build links all examples to the same libraries, but with clang."""
-
+class Some(Installed):
     def setUp(self):
         super().setUp()
         self.broker = Node("moldau", self.folder / "broker", {"moldau.admin.port": "-1"})
@@ -68,20 +61,23 @@ class SomeWithGcc(Installed):
         return run(program, self.broker.bootstrap, *arguments, env=self.environment)
 
     def test_a_program_of_each_library_runs(self):
-        guest = self.build(GCC, "client", [OUTSIDE / "guest.cpp"]) / "guest"
+        guest = self.build("client", [OUTSIDE / "guest.cpp"]) / "guest"
         self.assertEqual([self.output_of(guest, mode) for mode in ("write", "read", "read")], ["", "v\n", "committed\n"])
-        callbacks = self.build(GCC, "client", [OUTSIDE / "callbacks.cpp"]) / "callbacks"
+        # Without apt, the compiler's script puts its own libraries first.
+        if os.environ.get("MOLDAU_CONDA") != "yes":
+            self.assertEqual(runtime_folders(guest), {next(self.folder.resolve().rglob("libmoldau3"))})
+        callbacks = self.build("client", [OUTSIDE / "callbacks.cpp"]) / "callbacks"
         self.assertEqual(self.output_of(callbacks), "posted\nposted later\nlisted\nresumed\nalive: 0\n")
-        in_memory = self.build(GCC, "testing", [GUIDE / "examples" / "in_memory.cpp"]) / "in_memory"
+        in_memory = self.build("testing", [GUIDE / "examples" / "in_memory.cpp"]) / "in_memory"
         self.assertEqual(self.output_of(in_memory), "a crate of apples, after 3 requests\n")
-        join = self.build(GCC, "streams", [GUIDE / "streams" / "examples" / "page_views.cpp"]) / "page_views"
+        join = self.build("streams", [GUIDE / "streams" / "examples" / "page_views.cpp"]) / "page_views"
         self.assertEqual(self.output_of(join), PRINTED["page_views"])
 
 
 class All(Installed):
     """Runs the examples' own tests on the programs."""
 
-    def check(self, compiler):
+    def test_the_examples_pass_their_tests(self):
         def sources(*folder):
             return sorted(GUIDE.joinpath(*folder).glob("*.cpp"))
 
@@ -89,19 +85,10 @@ class All(Installed):
             run(sys.executable, "-B", "-m", "unittest", module, cwd=TESTS / folder,
                 env={**self.environment, "MOLDAU_INTEROP_BROKER": "moldau", **programs})
 
-        built = self.build(compiler, "testing", sources("examples"))
+        built = self.build("testing", sources("examples"))
         run_tests("client/guide", "test_examples", MOLDAU_EXAMPLES=built)
-        built = self.build(compiler, "streams", sources("streams", "examples"), "streams_example_")
+        built = self.build("streams", sources("streams", "examples"), "streams_example_")
         run_tests("streams", "test_examples", MOLDAU_STREAMS_EXAMPLES=built)
         self.assertEqual([source.stem for source in sources("client", "examples")], ["avro"])
-        built = self.build(compiler, "schema", sources("client", "examples"))
+        built = self.build("schema", sources("client", "examples"))
         run_tests("registry", "test_example", MOLDAU_EXAMPLE=built / "avro")
-
-    def test_with_gcc(self):
-        self.check(GCC)
-
-    def test_with_the_oldest_gcc(self):
-        self.check(OLDEST_GCC)
-
-    def test_with_clang(self):
-        self.check(CLANG)

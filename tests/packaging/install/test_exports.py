@@ -20,7 +20,7 @@ LIBRARY_OF_NAMESPACE = {"testing": "testing", "streams": "streams", "streams_tes
 HEADER_ONLY = ("moldau::connect::", "moldau::adapters::")
 # The simulator destroys the client's coroutines, so a process must have one list of them.
 SHARED_FRAME_LIST = "moldau::rt::detached_frames::current()"
-SYMBOL_VERSION = "MOLDAU_0"
+SYMBOL_VERSION = "MOLDAU_3"
 
 FUNCTIONS = {"FunctionDecl", "CXXMethodDecl", "CXXConstructorDecl", "CXXDestructorDecl", "CXXConversionDecl"}
 CLASSES = {"CXXRecordDecl", "ClassTemplateSpecializationDecl"}
@@ -37,7 +37,7 @@ def run(*words: str | Path, stdin: str = "") -> str:
 
 
 def demangle(symbols: list[str]) -> list[str]:
-    return run("llvm-cxxfilt-19", stdin="\n".join(symbols)).splitlines()
+    return run("c++filt", stdin="\n".join(symbols)).splitlines()
 
 
 def library_of(name: str) -> str:
@@ -50,7 +50,9 @@ def parse_headers(include: Path) -> Iterator[Node]:
     """Clang's syntax tree of each block of our namespaces, in all headers below `include`."""
     source = "".join(f"#include <{header.relative_to(include)}>\n" for header in sorted(include.rglob("*.hpp")))
     dump = ("-Xclang", "-ast-dump=json", "-Xclang", "-ast-dump-filter=moldau")
-    text = run("clang++-19", "-std=c++23", "-fsyntax-only", *dump, f"-I{include}", "-x", "c++", "-", stdin=source)
+    gcc = Path(run("g++", "-print-libgcc-file-name").strip()).parent
+    text = run("clang++-22", f"--gcc-install-dir={gcc}", "-std=c++23", "-fsyntax-only", *dump, f"-I{include}", "-x", "c++", "-",
+               stdin=source)
     decoder = json.JSONDecoder()
     start = text.find("{")
     while start >= 0:
@@ -107,7 +109,7 @@ class Declarations:
 
 def dynamic_symbols(library: Path, which: str) -> dict[str, str]:
     """Each demangled name with its version. The variants of a constructor or destructor have one name."""
-    lines = run("llvm-nm-19", "--dynamic", "--format=just-symbols", which, library).splitlines()
+    lines = run("nm", "--dynamic", "--format=just-symbols", which, library).splitlines()
     symbols = [line.partition("@") for line in lines if line.partition("@")[0] != SYMBOL_VERSION]
     names = demangle([symbol for symbol, _, _ in symbols])
     return {name: version.lstrip("@") for name, (_, _, version) in zip(names, symbols, strict=True)}
@@ -163,7 +165,7 @@ class Exports(unittest.TestCase):
         hidden = self.headers.virtual_functions.keys() - self.headers.visible_classes
         self.assertEqual(sorted(name for name in hidden if not name.startswith(HEADER_ONLY)), [], "these lack MOLDAU_API")
 
-    def test_every_symbol_has_the_released_version(self) -> None:
+    def test_every_symbol_has_the_version_of_the_abi(self) -> None:
         for library, names in self.exported.items():
             self.assertEqual(set(names.values()), {SYMBOL_VERSION}, library)
 

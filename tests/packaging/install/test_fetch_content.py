@@ -35,17 +35,17 @@ class FetchContent(unittest.TestCase):
         run(*git, "commit", "-m", "The working tree")
         cls.url = repository.as_uri()
 
-    def build(self, compiler, *options):
-        build = self.folder / compiler
+    def build(self, name, *options):
+        build = self.folder / name
         environment = {**os.environ, "CCACHE_BASEDIR": str(build), "CCACHE_NOHASHDIR": "true"}
-        run("cmake", "-G", "Ninja", "-S", HERE / "fetched", "-B", build, f"-DCMAKE_CXX_COMPILER={compiler}",
+        run("cmake", "-G", "Ninja", "-S", HERE / "fetched", "-B", build, "-DCMAKE_CXX_COMPILER=g++",
             "-DCMAKE_CXX_COMPILER_LAUNCHER=ccache", "-DCMAKE_EXPORT_COMPILE_COMMANDS=ON", f"-DREPOSITORY={self.url}",
             "-DCOMMIT=main", *options, env=environment)
         run("cmake", "--build", build, "-j", os.cpu_count(), env=environment)
         return build
 
-    def test_clang_builds_the_client_alone_and_leaves_the_project_as_it_is(self):
-        build = self.build("clang++-19")
+    def test_builds_the_client_alone_and_leaves_the_project_as_it_is(self):
+        build = self.build("client")
         with Node("moldau", build / "broker") as broker:
             self.assertEqual(run(build / "outside", broker.bootstrap, "fetched"), "answer = 42\n")
 
@@ -62,19 +62,11 @@ class FetchContent(unittest.TestCase):
         run("cmake", "--install", build, "--prefix", build / "prefix")
         self.assertFalse((build / "prefix").exists())
 
-    def test_gcc_builds_the_client_and_streams(self):
-        self.check_gcc("g++")
-
-    def test_the_oldest_gcc_builds_the_client_and_streams(self):
-        self.check_gcc("g++-12")
-
-    def check_gcc(self, compiler):
-        # The sanitizer finds the double destructions of tools/lint/gcc12_coroutines.query.
-        # They concern the heap, and checks of stacks and globals would only slow the compiler, as its garbage
-        # collector does.
+    def test_builds_the_client_and_streams_with_the_projects_sanitizer(self):
+        # Checks of stacks and globals would only slow the compiler, as its garbage collector does.
         flags = ("-fsanitize=address -fno-sanitize-address-use-after-scope --param=asan-stack=0 --param=asan-globals=0 "
                  "--param=asan-instrumentation-with-call-threshold=0 --param=ggc-min-heapsize=1572864")
-        build = self.build(compiler, "-DMOLDAU_STREAMS=ON", f"-DCMAKE_CXX_FLAGS={flags}")
+        build = self.build("streams", "-DMOLDAU_STREAMS=ON", f"-DCMAKE_CXX_FLAGS={flags}")
         with Node("moldau", build / "broker") as broker:
             self.assertEqual(run(build / "outside", broker.bootstrap, "fetched"), "answer = 42\n")
             self.assertEqual(run(build / "word_count", broker.bootstrap, env=os.environ | {"TMPDIR": str(build)}),

@@ -11,7 +11,6 @@ from testbed.node import Node
 
 HERE = Path(__file__).resolve().parent
 SECONDS = 240
-COMPILERS = ("clang++-19", "g++", "g++-12")
 
 
 def run(*words, **how):
@@ -43,8 +42,8 @@ class Outside(unittest.TestCase):
         run("cmake", "--install", os.environ["MOLDAU_BUILD"], "--component", component, "--prefix", prefix)
 
     @staticmethod
-    def built_by_cmake(source, compiler, prefix, build):
-        run("cmake", "-G", "Ninja", "-S", HERE / source, "-B", build, f"-DCMAKE_CXX_COMPILER={compiler}",
+    def built_by_cmake(source, prefix, build):
+        run("cmake", "-G", "Ninja", "-S", HERE / source, "-B", build, "-DCMAKE_CXX_COMPILER=g++",
             f"-DCMAKE_PREFIX_PATH={prefix}")
         run("cmake", "--build", build)
         return build
@@ -59,22 +58,18 @@ class Outside(unittest.TestCase):
         self.assertEqual(run(program, self.broker.bootstrap, topic, env=environment), "answer = 42\n")
 
     def test_find_package(self):
-        for compiler in COMPILERS:
-            with self.subTest(compiler):
-                build = self.built_by_cmake("outside", compiler, self.prefix, self.folder / f"cmake-{compiler}")
-                self.works(build / "outside", f"by-cmake-{compiler.replace('+', 'x')}")
+        build = self.built_by_cmake("outside", self.prefix, self.folder / "cmake")
+        self.works(build / "outside", "by-cmake")
 
     def test_pkg_config(self):
         flags = self.flags_of("moldau-client", self.prefix)
-        for compiler in COMPILERS:
-            with self.subTest(compiler):
-                program = self.folder / f"pkg-{compiler}"
-                run(compiler, HERE / "outside" / "main.cpp", *flags, "-o", program)
-                self.works(program, f"by-pkg-config-{compiler.replace('+', 'x')}")
+        program = self.folder / "pkg"
+        run("g++", HERE / "outside" / "main.cpp", *flags, "-o", program)
+        self.works(program, "by-pkg-config")
 
     def test_headers_stand_by_themselves(self):
-        def check(compiler, include, headers):
-            run(compiler, "-std=c++23", "-fsyntax-only", "-Wall", "-Wextra", "-Werror", f"-I{include}", "-x", "c++", "-",
+        def check(include, headers):
+            run("g++", "-std=c++23", "-fsyntax-only", "-Wall", "-Wextra", "-Werror", f"-I{include}", "-x", "c++", "-",
                 input="".join(f"#include <{header}>\n" for header in headers))
 
         seen = set()
@@ -84,9 +79,7 @@ class Outside(unittest.TestCase):
             seen |= headers
             for header in sorted(headers):
                 with self.subTest(header):
-                    check(COMPILERS[0], include, [header])
-            # What a header lacks, it lacks for every compiler.
-            check(COMPILERS[1], include, sorted(headers))
+                    check(include, [header])
         self.assertEqual({header.parent.as_posix() for header in seen}, {
             "moldau/client", "moldau/core", "moldau/testing", "moldau/streams", "moldau/streams_testing", "moldau_adapters"})
 
@@ -103,11 +96,8 @@ class Outside(unittest.TestCase):
         broker.kill()
 
     def test_streams_by_find_package(self):
-        for compiler in COMPILERS:
-            with self.subTest(compiler):
-                build = self.built_by_cmake("streams", compiler, self.for_streams,
-                                            self.folder / f"streams-cmake-{compiler}")
-                self.runs_streams(build)
+        build = self.built_by_cmake("streams", self.for_streams, self.folder / "streams-cmake")
+        self.runs_streams(build)
 
     def runs_tests(self, folder):
         libraries = str(next(self.for_tests.rglob("libmoldau_testing.so")).parent)
@@ -116,29 +106,24 @@ class Outside(unittest.TestCase):
         self.assertEqual(run(folder / "simulated", env=environment), "50 numbers through 5 kills, twice the same way\n")
 
     def test_tests_of_others_by_find_package(self):
-        for compiler in COMPILERS:
-            with self.subTest(compiler):
-                self.runs_tests(self.built_by_cmake("testing", compiler, self.for_tests,
-                                                    self.folder / f"tests-cmake-{compiler}"))
+        self.runs_tests(self.built_by_cmake("testing", self.for_tests, self.folder / "tests-cmake"))
 
     def test_tests_of_others_by_pkg_config(self):
         flags = self.flags_of("moldau-testing", self.for_tests)
-        for compiler in COMPILERS:
-            with self.subTest(compiler):
-                folder = self.folder / f"tests-pkg-{compiler}"
-                folder.mkdir()
-                for program in ("in_memory", "simulated"):
-                    run(compiler, HERE / "testing" / f"{program}.cpp", *flags, "-o", folder / program)
-                self.runs_tests(folder)
+        folder = self.folder / "tests-pkg"
+        folder.mkdir()
+        for program in ("in_memory", "simulated"):
+            run("g++", HERE / "testing" / f"{program}.cpp", *flags, "-o", folder / program)
+        self.runs_tests(folder)
 
     def test_a_library_that_is_not_installed_is_missed_at_once(self):
         with self.assertRaisesRegex(AssertionError, r"considered to be\s+NOT FOUND"):
-            self.built_by_cmake("testing", COMPILERS[0], self.prefix, self.folder / "without")
+            self.built_by_cmake("testing", self.prefix, self.folder / "without")
 
     def test_nothing_of_ours_is_left_to_find(self):
         needed = run("readelf", "-d", self.library)
         self.assertNotIn("boost", needed)
-        self.assertIn("libmoldau_client.so.2", needed)
+        self.assertIn("libmoldau_client.so.3", needed)
 
 
 if __name__ == "__main__":

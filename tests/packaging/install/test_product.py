@@ -6,13 +6,13 @@ import os
 import re
 import shutil
 import subprocess
+import sys
 import tempfile
 import unittest
 import urllib.request
 from pathlib import Path
 
-from library_upgrades import LIBRARIES, RELEASE_0_3, RELEASE_0_4, Root
-from support import check_parquet, check_sql
+from support import check_parquet, check_sql, runtime_folders, system_runtime
 from testbed.node import Node
 from testbed.ports import free_port, free_ports
 from testbed.process import die_with_parent
@@ -24,6 +24,15 @@ SECONDS = 600
 BUILD = Path(os.environ["MOLDAU_BUILD"])
 CONNECTORS = sorted(f"{path.parent.name}.so" for path in ROOT.glob("connectors/*/CMakeLists.txt")
                     if path.parent.name not in ("common", "parquet"))
+COUNT_WORDS = """
+import moldau.streams as ms
+flow = ms.Builder()
+flow.stream("in", value=ms.TEXT).group_by(str.lower).count("counts").to_stream().to("out", value=ms.JSON)
+driver = ms.TopologyDriver(flow)
+for word in (b"to", b"be", b"To"):
+    driver.send_bytes("in", b"k", word)
+print([record.value for record in driver.take("out", value=ms.JSON)])
+"""
 
 
 def run(*words, **how):
@@ -59,6 +68,23 @@ class WithPrefix(unittest.TestCase):
 
         return wait_until("the worker lists its plugins", listed, 60)
 
+    def check_runtime(self):
+        """The loader's cache may name a new libstdc++, so a program that starts proves nothing."""
+        prefix = self.prefix.resolve()
+        other = str(runtime_folders(BUILD / "bin/moldau").pop())
+        programs = [self.moldau, *(prefix / "libexec/moldau" / path.name for path in (BUILD / "libexec/moldau").iterdir())]
+        libraries = list(prefix.glob("lib/libmoldau_*.so"))
+        # A checkout without apt keeps its libraries in build/conda, and its programs look there first.
+        if os.environ.get("MOLDAU_CONDA") != "yes":
+            for program in programs:
+                self.assertEqual(runtime_folders(program, LD_LIBRARY_PATH=other), {prefix / "lib/moldau/runtime"}, program)
+            for library in libraries:
+                self.assertEqual(runtime_folders(library), {prefix / "lib/libmoldau3"}, library)
+            for file in (*programs, *libraries, *prefix.glob("lib/moldau/**/*.so")):
+                self.assertNotRegex(run("readelf", "--dynamic", file), r"Library r(un)?path: \[(.*:)?/", file)
+        for folder in ("lib/moldau/runtime", "lib/libmoldau3"):
+            self.assertIn("GCC RUNTIME LIBRARY EXCEPTION", (prefix / folder / "gcc-runtime-LICENSE.txt").read_text())
+
     def check_files(self):
         self.assertEqual(sorted(path.name for path in (self.prefix / "lib/moldau/connectors").glob("*.so")), CONNECTORS)
         check_parquet(self.moldau, self.folder)
@@ -93,6 +119,14 @@ class Installed(WithPrefix):
     def test_has_every_part(self):
         self.check_files()
 
+    def test_no_built_file_looks_for_libraries_in_the_working_directory(self):
+        for file in (BUILD / "bin/moldau", *BUILD.glob("libexec/moldau/*"), *BUILD.glob("lib/**/*.so"), *BUILD.glob("*.so")):
+            for path in re.findall(r"Library r(?:un)?path: \[(.*)\]", run("readelf", "--dynamic", file)):
+                self.assertNotIn("", path.split(":"), file)
+
+    def test_loads_its_own_libstdcxx(self):
+        self.check_runtime()
+
     def test_the_program_links_no_database_library(self):
         self.assertNotRegex(run("ldd", self.moldau), "rocksdb|sqlite|libpq|mariadb|curl|duckdb|libedit")
 
@@ -101,7 +135,7 @@ class Installed(WithPrefix):
         shutil.copytree(ROOT / "connectors" / "example", source)
         counter = source / "counter.cpp"
         counter.write_text(counter.read_text().replace("moldau.connect.example.", "my.own."))
-        run("cmake", "-G", "Ninja", "-S", source, "-B", build, "-DCMAKE_CXX_COMPILER=clang++-19",
+        run("cmake", "-G", "Ninja", "-S", source, "-B", build, "-DCMAKE_CXX_COMPILER=g++",
             f"-DMOLDAU_INCLUDE={self.prefix}/include")
         run("cmake", "--build", build)
         port = free_port()
@@ -125,20 +159,20 @@ class Packages(WithPrefix):
         return cls.folder / "root" / "usr"
 
     def test_have_every_part(self):
-        self.assertEqual(sorted(self.packages), ["libmoldau-dev", "libmoldau2", "moldau"])
+        self.assertEqual(sorted(self.packages), ["libmoldau-dev", "libmoldau3", "moldau"])
         self.check_files()
         depends = run("dpkg-deb", "--field", self.packages["moldau"], "Depends")
         for library in ("librocksdb", "libsqlite3", "libcurl", "libpq5", "libmariadb3", "libgssapi-krb5-2"):
             self.assertIn(library, depends)
-        self.assertIn("librocksdb", run("dpkg-deb", "--field", self.packages["libmoldau2"], "Depends"))
-        self.assertIn("libgssapi-krb5-2", run("dpkg-deb", "--field", self.packages["libmoldau2"], "Recommends"))
+        self.assertIn("librocksdb", run("dpkg-deb", "--field", self.packages["libmoldau3"], "Depends"))
+        self.assertIn("libgssapi-krb5-2", run("dpkg-deb", "--field", self.packages["libmoldau3"], "Recommends"))
 
     def test_have_the_release_of_the_program(self):
         release = run(self.moldau, "--version").split()[1]
         version, = {run("dpkg-deb", "--field", package, "Version").strip() for package in self.packages.values()}
         self.assertEqual(version.partition("+")[0], release)
         self.assertEqual(run("dpkg-deb", "--field", self.packages["libmoldau-dev"], "Depends"),
-                         f"libmoldau2 (= {version})\n")
+                         f"libmoldau3 (= {version})\n")
 
     def test_have_each_service_with_its_file_and_user(self):
         scripts = run("dpkg-deb", "--info", self.packages["moldau"], "conffiles", "postinst", "prerm")
@@ -152,24 +186,15 @@ class Packages(WithPrefix):
                 self.assertIn(text, scripts)
             self.assertRegex(scripts, rf"for user in .*\b{service}[ ;]")
 
-    def test_programs_that_link_a_released_library_start_at_every_step_of_an_upgrade(self):
-        packages = {name: self.packages[name] for name in ("libmoldau2", "libmoldau-dev")}
-        for (abi, version), order in itertools.product((RELEASE_0_3, RELEASE_0_4), itertools.permutations(packages)):
-            with self.subTest(version=version, order=order), tempfile.TemporaryDirectory() as folder:
-                root = Root(Path(folder), packages)
-                program, sonames = root.install_release(abi, version), [f"libmoldau_{name}.so.{abi}" for name in LIBRARIES]
-                # The last two steps stand for the next upgrade, and for a machine that builds nothing any more.
-                for step in (("--unpack", order[0]), ("--unpack", order[1]), ("--configure", "--pending"),
-                             ("--install", "libmoldau-dev"), ("--remove", "libmoldau-dev")):
-                    root.dpkg(*step)
-                    self.assertEqual(root.loaded_by(program), sonames, step)
-                    if step[0] == "--configure":
-                        self.assertEqual(root.diversions(), "")
-                        self.assertEqual(root.owner_of("/usr/lib/libmoldau_client.so.2.0.0"), "libmoldau2")
-                        self.assertGreater((root.path / "usr/lib/libmoldau_client.so").stat().st_size, 100_000)
-                        self.assertFalse((root.path / "usr/include/moldau/removed.hpp").exists())
-                root.dpkg("--purge", "libmoldau-dev", "libmoldau2")
-                self.assertEqual(list(root.path.glob("usr/lib/*")), [])
+    def test_load_their_own_libstdcxx(self):
+        self.check_runtime()
+        for package, folder in (("moldau", "moldau/runtime"), ("libmoldau3", "libmoldau3")):
+            self.assertIn(f"./usr/lib/{folder}/libstdc++.so.6\n", run("dpkg-deb", "--contents", self.packages[package]))
+
+    def test_the_module_that_pip_installs_works_beside_the_systems_libstdcxx(self):
+        self.assertNotRegex(run("readelf", "--dynamic", BUILD / "python/moldau/_native.abi3.so"), r"libstdc|Library r(un)?path")
+        environment = os.environ | {"LD_PRELOAD": " ".join(map(str, system_runtime())), "PYTHONPATH": str(BUILD / "python")}
+        self.assertEqual(run(sys.executable, "-B", "-c", COUNT_WORDS, env=environment, cwd=self.folder), "[1, 1, 2]\n")
 
     def test_have_the_site(self):
         for path in ("index.html", "search.html", "lunr.js", "reference/topic.html", "reference/api/client/producer.html"):
@@ -231,7 +256,8 @@ class Packages(WithPrefix):
     def test_the_shop_builds_outside_of_the_tree(self):
         source = self.folder / "shop"
         shutil.copytree(self.prefix / "share/moldau/examples/shop", source)
-        run("cmake", "-G", "Ninja", "-B", "build", "-DCMAKE_CXX_COMPILER=g++-12", f"-DCMAKE_PREFIX_PATH={self.prefix}",
+        run("cmake", "-G", "Ninja", "-B", "build", "-DCMAKE_CXX_COMPILER=g++", f"-DCMAKE_PREFIX_PATH={self.prefix}",
             cwd=source)
         run("cmake", "--build", "build", "-j", 1, cwd=source)
         self.assertEqual(run(source / "build" / "shop_test").count("passed"), 2)
+        self.assertEqual(runtime_folders(source / "build" / "shop_test"), {self.prefix.resolve() / "lib/libmoldau3"})

@@ -1,7 +1,7 @@
 // Records the folders closed/ and killed/ for upgrade_test.cpp. Build it against an installation of the release
 // e22d06f:
 //
-//     clang++ -I. tests/streams/upgrade/{record,scenario}.cpp $(pkg-config --cflags --libs moldau-streams
+//     g++ -I. tests/streams/upgrade/{record,scenario}.cpp $(pkg-config --cflags --libs moldau-streams
 //     moldau-testing)
 //     ./a.out tests/streams/upgrade
 //

@@ -1,5 +1,4 @@
-// Passes callbacks to the shared library and receives the library's own. The two sides may use different versions of
-// libstdc++. The argument is the bootstrap server.
+// Passes callbacks to the shared library and receives the library's own. The argument is the bootstrap server.
 #include <array>
 #include <chrono>
 #include <future>

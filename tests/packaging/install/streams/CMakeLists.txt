@@ -1,4 +1,4 @@
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(outside_streams LANGUAGES CXX)
 find_package(moldau 0.4 REQUIRED COMPONENTS streams)
 # The guide's own programs.

@@ -1,4 +1,4 @@
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(outside_tests LANGUAGES CXX)
 # As a project may ask that was written for releases 0.1 to 0.3.
 find_package(moldau 0.1.0 EXACT REQUIRED COMPONENTS testing)
