@@ -28,7 +28,7 @@ def require_python_headers() -> None:
     code = "import sysconfig; print(sysconfig.get_path('include'), end='')"
     folder = subprocess.run(["python3", "-c", code], capture_output=True, text=True, check=True).stdout
     if not Path(folder, "Python.h").is_file():
-        sys.exit(f"moldau needs Python's headers in {folder}. Install your Python's development package, such as python3-dev")
+        sys.exit(f"moldau needs Python's headers in {folder}. Install its development package, such as python3-dev")
 
 
 class NativeBuild(BuildHookInterface[Any]):

@@ -31,6 +31,14 @@ def add_missing_files() -> None:
     (PREFIX / "lib/libmariadb.so.3").symlink_to("mariadb/libmariadb.so.3")
 
 
+def restore_zlib() -> None:
+    """MariaDB's package has an older zlib, whose links replace those of the pinned one."""
+    record, = (PREFIX / "conda-meta").glob("libzlib-*.json")
+    for name in ("libz.so", "libz.so.1"):
+        (PREFIX / "lib" / name).unlink()
+        (PREFIX / "lib" / name).symlink_to(f"libz.so.{json.loads(record.read_text())['version']}")
+
+
 def remove_specs(prefix: Path) -> None:
     """conda-forge's specs file makes GCC put its own folder into the search path of everything that it links."""
     for specs in prefix.glob("lib/gcc/*/*/specs"):
@@ -70,6 +78,7 @@ def main() -> int:
             sys.exit(f"dev: this failed: {' '.join(command)}")
         copy_licences()
         add_missing_files()
+        restore_zlib()
         remove_specs(PREFIX)
         stamp.write_text(wanted)
     return 0

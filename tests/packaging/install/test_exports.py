@@ -51,8 +51,8 @@ def parse_headers(include: Path) -> Iterator[Node]:
     source = "".join(f"#include <{header.relative_to(include)}>\n" for header in sorted(include.rglob("*.hpp")))
     dump = ("-Xclang", "-ast-dump=json", "-Xclang", "-ast-dump-filter=moldau")
     gcc = Path(run("g++", "-print-libgcc-file-name").strip()).parent
-    text = run("clang++-22", f"--gcc-install-dir={gcc}", "-std=c++23", "-fsyntax-only", *dump, f"-I{include}", "-x", "c++", "-",
-               stdin=source)
+    text = run("clang++-22", f"--gcc-install-dir={gcc}", "-std=c++23", "-fsyntax-only", *dump, f"-I{include}",
+               "-x", "c++", "-", stdin=source)
     decoder = json.JSONDecoder()
     start = text.find("{")
     while start >= 0:

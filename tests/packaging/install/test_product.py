@@ -77,7 +77,8 @@ class WithPrefix(unittest.TestCase):
         # A checkout without apt keeps its libraries in build/conda, and its programs look there first.
         if os.environ.get("MOLDAU_CONDA") != "yes":
             for program in programs:
-                self.assertEqual(runtime_folders(program, LD_LIBRARY_PATH=other), {prefix / "lib/moldau/runtime"}, program)
+                self.assertEqual(runtime_folders(program, LD_LIBRARY_PATH=other), {prefix / "lib/moldau/runtime"},
+                                 program)
             for library in libraries:
                 self.assertEqual(runtime_folders(library), {prefix / "lib/libmoldau3"}, library)
             for file in (*programs, *libraries, *prefix.glob("lib/moldau/**/*.so")):
@@ -192,7 +193,8 @@ class Packages(WithPrefix):
             self.assertIn(f"./usr/lib/{folder}/libstdc++.so.6\n", run("dpkg-deb", "--contents", self.packages[package]))
 
     def test_the_module_that_pip_installs_works_beside_the_systems_libstdcxx(self):
-        self.assertNotRegex(run("readelf", "--dynamic", BUILD / "python/moldau/_native.abi3.so"), r"libstdc|Library r(un)?path")
+        needs = run("readelf", "--dynamic", BUILD / "python/moldau/_native.abi3.so")
+        self.assertNotRegex(needs, "libstdc|Library r(un)?path")
         environment = os.environ | {"LD_PRELOAD": " ".join(map(str, system_runtime())), "PYTHONPATH": str(BUILD / "python")}
         self.assertEqual(run(sys.executable, "-B", "-c", COUNT_WORDS, env=environment, cwd=self.folder), "[1, 1, 2]\n")
 
