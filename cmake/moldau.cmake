@@ -20,6 +20,9 @@ if(MOLDAU_FUZZ)
 endif()
 if(PROJECT_IS_TOP_LEVEL)
   add_compile_options(-Wall -Wextra -Wpedantic -Wshadow=local -Wnon-virtual-dtor -Wno-missing-field-initializers)
+  # GCC reports these for correct code: in groups of sources, in coroutines, and after inlining the standard library.
+  add_compile_options(-Wno-subobject-linkage -Wno-maybe-uninitialized -Wno-dangling-reference -Wno-mismatched-new-delete
+                      -Wno-array-bounds -Wno-stringop-overflow -Wno-stringop-overread -Wno-free-nonheap-object)
   add_link_options(-fuse-ld=lld)
   # Programs in the build folder load the compiler's libstdc++, which may be newer than the system's.
   execute_process(COMMAND ${CMAKE_CXX_COMPILER} ${toolchain_options} -print-file-name=libstdc++.so.6
@@ -53,6 +56,11 @@ endif()
 if(MOLDAU_SANITIZE)
   add_compile_options(-fsanitize=${MOLDAU_SANITIZE} -fno-sanitize-recover=all)
   add_link_options(-fsanitize=${MOLDAU_SANITIZE})
+  execute_process(COMMAND ${CMAKE_CXX_COMPILER} -print-file-name=libasan.so
+                  OUTPUT_VARIABLE sanitizers OUTPUT_STRIP_TRAILING_WHITESPACE COMMAND_ERROR_IS_FATAL ANY)
+  file(REAL_PATH "${sanitizers}" sanitizers)
+  cmake_path(GET sanitizers PARENT_PATH sanitizers)
+  list(APPEND CMAKE_BUILD_RPATH ${sanitizers})
 endif()
 if(MOLDAU_SANITIZE MATCHES undefined AND MOLDAU_QUICK_SANITIZERS)
   # Descriptions of the checks would be relocated at each start of a program. A trap is reported as SIGILL with its stack.

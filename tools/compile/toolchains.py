@@ -57,10 +57,11 @@ def install_gcc(folder: Path, version: str) -> Path:
     runtime = next(folder.glob("lib/gcc/*/*/specs")).parent
     # This file would make every program load conda-forge's zlib too.
     (runtime / "specs").unlink()
-    options = shlex.join(["--sysroot=/", f"-Wl,-rpath,{runtime}"])
+    # Plain programs find libstdc++ through this variable. lld ignores it, so the path doesn't get into the product.
+    run_path = f"LD_RUN_PATH={shlex.quote(str(runtime))}"
     for name in ("g++", "gcc"):
         compiler = shlex.quote(str(programs / f"{platform.machine()}-conda-linux-gnu-{name}"))
-        (programs / name).write_text(f'#!/bin/sh\nexec {compiler} {options} "$@"\n')
+        (programs / name).write_text(f'#!/bin/sh\n{run_path} exec {compiler} --sysroot=/ "$@"\n')
         (programs / name).chmod(0o755)
     return programs
 

@@ -14,7 +14,7 @@ REQUIREMENTS = Path(__file__).with_name("tools.txt")
 TOOLS = ROOT / "build" / "lint"
 # Older modules have no types. A bare Debian 12 runs the build's scripts and the tests with its Python 3.11.
 MYPY_OPTIONS = ("--strict", "--allow-untyped-calls", "--allow-subclassing-any", "--implicit-reexport",
-                "--no-warn-return-any", "--ignore-missing-imports", "--follow-imports=silent", "--python-version=3.11")
+                "--no-warn-return-any", "--ignore-missing-imports", "--follow-imports=silent", "--python-version=3.15")
 
 
 def lint(tools: Path) -> list[str]:

@@ -21,14 +21,14 @@ void worker_call_base::rethrow_failure() const {
   if (failure_) std::rethrow_exception(failure_);
 }
 
-std::coroutine_handle<> core_call_base::await_suspend(std::coroutine_handle<> waiting) {
+bool core_call_base::await_suspend(std::coroutine_handle<> waiting) {
   if (core_ == home_.core()) {
     is_local_ = true;
     local_ = start_(*this);
     return local_.run().await_suspend(waiting);
   }
   home_.on_core(core_).post([this, waiting] { spawn(run_away(waiting)); });
-  return std::noop_coroutine();
+  return true;
 }
 
 task<void> core_call_base::run_away(std::coroutine_handle<> waiting) {

@@ -66,7 +66,7 @@ class core_call_base {
   core_call_base& operator=(const core_call_base&) = delete;
 
   bool await_ready() const noexcept { return false; }
-  std::coroutine_handle<> await_suspend(std::coroutine_handle<> waiting);
+  bool await_suspend(std::coroutine_handle<> waiting);
 
  protected:
   using starter = any_task (*)(core_call_base&);

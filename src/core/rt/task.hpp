@@ -1,5 +1,6 @@
 #pragma once
 
+#include <atomic>
 #include <coroutine>
 #include <exception>
 #include <optional>
@@ -26,11 +27,19 @@ struct task_promise_base : bytes::pooled {
   std::coroutine_handle<> frame;
   std::coroutine_handle<> continuation = std::noop_coroutine();
   std::exception_ptr failure;
+  /// Set by the first of two events: the task ends, or the awaiter that started it suspends. The second one continues
+  /// the awaiter. It is atomic, because a client's thread may resume a task that awaits one of its calls.
+  std::atomic<bool> has_first_arrived = false;
+
+  [[nodiscard]] bool arrive_first() noexcept { return !has_first_arrived.exchange(true, std::memory_order_acq_rel); }
 
   struct final_awaiter {
     task_promise_base& promise;
     bool await_ready() const noexcept { return false; }
-    std::coroutine_handle<> await_suspend(std::coroutine_handle<>) const noexcept { return promise.continuation; }
+    std::coroutine_handle<> await_suspend(std::coroutine_handle<>) const noexcept {
+      if (promise.arrive_first()) return std::noop_coroutine();
+      return promise.continuation;
+    }
     void await_resume() const noexcept {}
   };
 
@@ -69,9 +78,12 @@ struct task_promise<void> : task_promise_base {
 struct task_awaiter {
   task_promise_base* promise;
   bool await_ready() const noexcept { return false; }
-  std::coroutine_handle<> await_suspend(std::coroutine_handle<> awaiting) const noexcept {
+  /// Calls the task instead of returning its handle. GCC makes that transfer a tail call only when it optimises, so a
+  /// loop over tasks that never suspend would overflow the stack in other builds.
+  bool await_suspend(std::coroutine_handle<> awaiting) const noexcept {
     promise->continuation = awaiting;
-    return promise->frame;
+    promise->frame.resume();
+    return promise->arrive_first();
   }
   void await_resume() const { promise->rethrow_failure(); }
 };

@@ -37,6 +37,14 @@ TEST(Task, BringsItsValueToTheAwaiter) {
   EXPECT_EQ(got, 14);
 }
 
+TEST(Task, ALoopOverTasksThatNeverSuspendDoesNotGrowTheStack) {
+  int sum = 0;
+  spawn([](int& out) -> task<void> {
+    for (int i = 0; i < 1'000'000; ++i) out += co_await seven();
+  }(sum));
+  EXPECT_EQ(sum, 7'000'000);
+}
+
 TEST(Task, BringsMoveOnlyValues) {
   std::unique_ptr<int> got;
   const auto make = []() -> task<std::unique_ptr<int>> { co_return std::make_unique<int>(3); };
