@@ -1,7 +1,7 @@
 /// bench_controller [BROKERS [PARTITIONS [PARTITIONS_A_TOPIC]]]
 ///
 /// Measures the controller alone, without disk or network: its memory, and the processor time of a broker's failure
-/// and of its own failover. Every partition has three replicas. docs/guide/scale.md explains the rows.
+/// and of its own failover. Every partition has three replicas. docs/reference/capacity.md explains the rows.
 #include <fmt/format.h>
 #include <malloc.h>
 

@@ -117,7 +117,7 @@ class Logins(WithKdc):
         self.assert_fails(self.client(self.with_keytab("bob"), "topic", "list"), f"'bob@{REALM}' has no user name: no rule")
 
     def test_the_guides_rule_keeps_a_partners_principals_apart_from_the_own(self):
-        rules = re.search(r"`(RULE:.*?)`", (ROOT / "docs/guide/kerberos.md").read_text())[1]
+        rules = re.search(r"`(RULE:\[.*?)`", (ROOT / "docs/reference/security.md").read_text())[1]
         # This realm plays the partner's.
         node = self.broker({"sasl.kerberos.principal.to.local.rules": rules.replace("PARTNER[.]COM", REALM),
                             "super.users": "User:ANONYMOUS;User:kafka", "moldau.audit.dir": self.folder / "audit"}).start()

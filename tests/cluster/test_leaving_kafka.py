@@ -1,4 +1,4 @@
-"""Three nodes of Apache Kafka are replaced by moldau one by one, and back, as docs/guide/leaving-kafka.md says."""
+"""Three nodes of Apache Kafka are replaced by moldau one by one, and back, as docs/guide/migrating.md says."""
 
 import unittest
 

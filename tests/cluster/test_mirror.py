@@ -67,7 +67,7 @@ class Guide(MirrorTest):
 
     def test_the_move(self):
         old, new = self.two_nodes()
-        self.open_page("moving.md", old=old, new=new)
+        self.open_page("migrating.md", old=old, new=new)
         mirror = self.mirror(*self.commands.pop(0))
         self.until("the records are copied", lambda: self.status(new)["topics"] and self.records(new, "orders"))
         self.assertRegex(self.next_command("status").out, r"orders +mirroring")
@@ -102,8 +102,9 @@ class Guide(MirrorTest):
                          [["orders", "mirroring", "0"], ["payments", "mirroring", "0"]])
         with urllib.request.urlopen(f"http://127.0.0.1:{self.metrics_port}/metrics", timeout=60) as response:
             metrics = response.read().decode()
+        reference = (ROOT / "docs" / "reference" / "migration.md").read_text()
         self.assertEqual(set(re.findall(r"^moldau_\w+", metrics, re.MULTILINE)),
-                         set(re.findall(r"`(moldau_mirror_\w+)`", self.page)))
+                         set(re.findall(r"`(moldau_mirror_\w+)`", reference)))
         self.assertIn('moldau_mirror_lag_records{topic="orders"} 0\n', metrics)
 
         mirror.kill()

@@ -1,4 +1,4 @@
-"""Three nodes on which everything is encrypted survive the kill test; and the guide's page on one node works."""
+"""Three nodes on which everything is encrypted survive the kill test; and the manual's steps for one node work."""
 
 import os
 import re
@@ -75,18 +75,19 @@ class SecureFailover(test_failover.Failover):
 
 
 class Guide(FaultTest):
-    """Runs the page's commands in their order; only the ports are free ones."""
+    """Runs the commands of "Set up a node by hand" in their order; only the ports are free ones."""
 
     def setUp(self) -> None:
         super().setUp()
-        text = (ROOT / "docs" / "guide" / "secure-by-hand.md").read_text()
+        text = (ROOT / "docs" / "reference" / "security.md").read_text()
+        text = text.split("\n## Set up a node by hand\n")[1].split("\n## ")[0]
         self.ports = free_ports(3)
         written = {f":{19092 + number}": f":{port}" for number, port in enumerate(self.ports)}
         text = re.sub(r":1909[234]\b", lambda found: written[found[0]], text)
         file = re.compile(r"<!-- file: (\S+) -->\n((?:\n|    .+\n)+)")
         for name, block in file.findall(text):
             (self.folder / name).write_text(textwrap.dedent(block))
-        self.sections = dict(re.findall(r"^## (.+?)\n(.*?)(?=^## |\Z)", file.sub("", text), re.MULTILINE | re.DOTALL))
+        self.sections = dict(re.findall(r"^### (.+?)\n(.*?)(?=^### |\Z)", file.sub("", text), re.MULTILINE | re.DOTALL))
         self.environment = {**os.environ, "PATH": f"{Path(os.environ['MOLDAU_BIN']).parent}:{os.environ['PATH']}"}
 
     def follow(self, section: str) -> str:

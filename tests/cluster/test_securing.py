@@ -1,4 +1,4 @@
-"""Runs the guide's pages "Secure a cluster" and "Secure a running cluster", and the folder of apply.md.
+"""Runs the guide's page "Secure a cluster", for a new cluster and for a running one, and the folder of apply.md.
 
 Only the ports are free ones.
 """
@@ -39,7 +39,7 @@ class Page(FaultTest):
         """The page's files, and the commands of each section."""
         text = (ROOT / "docs/guide" / page).read_text()
         prose = self.with_free_ports(FILE.sub("", text)).replace("\\\n", "")
-        sections = re.findall(r"^## (.+?)\n(.*?)(?=^## |\Z)", prose, re.MULTILINE | re.DOTALL)
+        sections = re.findall(r"^##+ (.+?)\n(.*?)(?=^##+ |\Z)", prose, re.MULTILINE | re.DOTALL)
         return ({name: textwrap.dedent(block) for name, block in FILE.findall(text)},
                 {name: re.findall(r"^    (.+)$", body, re.MULTILINE) for name, body in sections})
 
@@ -85,8 +85,9 @@ class NewCluster(Page):
             return secure.getpeercert(binary_form=True)
 
     def follow_the_page(self):
-        files, sections = self.read("secure-a-cluster.md")
-        self.assertLessEqual(sum(map(len, sections.values())), 15)
+        files, sections = self.read("security.md")
+        setup = "Start the nodes", "Start a worker and the console", "Add an application", "Connect a client"
+        self.assertLessEqual(sum(len(sections[name]) for name in setup), 15)
         (self.folder / "shop.properties").write_text(self.with_free_ports(files["shop.properties"]))
         generate, *starts, store, use = sections["Start the nodes"]
         self.shell(generate)
@@ -102,7 +103,9 @@ class NewCluster(Page):
         self.spawn(f"{console} --listen localhost:{self.ports[8080]}", "console")
         self.until_logged("console", "https://")
         self.until_succeeds("moldau connect list")
-        self.shell(*sections["Add an application"])
+        self.shell(*sections["Add an application"], *sections["Connect a client"])
+        self.assertIn("User:billing", self.shell(*sections["ACLs"]))
+        self.assertIn("producer_byte_rate", self.shell(*sections["Quotas"]))
 
     def test_all_parts_work_together_and_let_in_nobody_else(self):
         self.follow_the_page()
@@ -177,7 +180,7 @@ class NewCluster(Page):
     def change_the_password(self):
         old = (self.folder / "secure/admin.password").read_text().strip()
         (self.folder / "secure/admin.password").write_text("changed\n")
-        self.shell(*fenced_blocks("secure-a-cluster.md", "sh")[-1].splitlines())
+        self.shell(*fenced_blocks("security.md", "sh")[-1].splitlines())
         self.worker.terminate()
         self.worker.wait(TIMEOUT_SECONDS)
         self.spawn("moldau connect distributed secure/connect/connect.properties", "worker")
@@ -252,7 +255,7 @@ class RunningCluster(Page):
     def follow_the_page(self, has_dynamic_quorum):
         self.has_dynamic_quorum = False
         self.properties, self.processes, self.sent = collections.defaultdict(dict), {}, 0
-        files, sections = self.read("secure-a-running-cluster.md")
+        files, sections = self.read("security.md")
         first = self.read("cluster.md")[0]["node1.properties"]
         for number in 1, 2, 3:
             self.start(number, first)

@@ -19,6 +19,7 @@ endforeach()
 moldau_test(interop.image_tools PYTHON image_tools_test.py -v TIMEOUT 600 ${common})
 moldau_test(interop.secure_clients PYTHON secure_clients_test.py -v TIMEOUT 600 ${common})
 moldau_test(interop.librdkafka_defaults PART client KIND interop REQUIRES interop_peers PYTHON librdkafka_defaults_test.py -v)
+moldau_test(interop.python_guide PYTHON python_guide_test.py -v READS docs/guide/python-client.md ${common})
 moldau_test(interop.copies PYTHON copies_test.py -v TIMEOUT 900 ${common})
 
 # Apache Kafka's own tests. The whole suite is too long for the sanitized build, whose release stage runs the sample.

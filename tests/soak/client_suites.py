@@ -1,6 +1,6 @@
 """librdkafka's and franz-go's own tests: those that pass on Apache Kafka, and how to read their scripts' output.
 
-docs/internals/librdkafka-suite.md says why the others are left out.
+docs/internals/kafka-suite.md says why the others are left out.
 """
 
 import re

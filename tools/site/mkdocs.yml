@@ -40,6 +40,7 @@ nav:
       - guide/concepts/groups.md
       - guide/concepts/connect.md
       - guide/concepts/processing.md
+      - guide/glossary.md
   - SQL:
       - guide/sql.md
       - guide/views.md
@@ -98,6 +99,7 @@ nav:
           - guide/client/testing.md
           - guide/client/from-librdkafka.md
       - With any client:
+          - guide/python-client.md
           - guide/schema-registry.md
           - guide/queues.md
           - guide/transactions.md
@@ -106,15 +108,13 @@ nav:
   - Operate:
       - Deploy:
           - guide/cluster.md
+          - Security: guide/security.md
           - guide/containers.md
           - guide/kubernetes.md
           - guide/upgrading.md
-          - guide/upgrading-older.md
           - guide/going-back.md
       - Replace Kafka:
-          - guide/replace-in-compose.md
-          - guide/leaving-kafka.md
-          - guide/moving.md
+          - guide/migrating.md
           - internals/differences.md
       - Manage and monitor:
           - guide/topics.md
@@ -123,28 +123,15 @@ nav:
           - guide/profiles.md
           - guide/metrics.md
           - guide/bug-reports.md
-      - Security:
-          - Secure a cluster: guide/secure-a-cluster.md
-          - guide/secure-a-running-cluster.md
-          - guide/secure-by-hand.md
-          - guide/authentication.md
-          - guide/kerberos.md
-          - guide/secure-clients.md
-          - guide/access.md
-          - guide/audit-log.md
       - Backup and recovery:
           - guide/backup.md
-          - guide/mirror.md
           - guide/standby.md
           - guide/recovery.md
-          - guide/log-verify.md
       - Capacity and speed:
+          - guide/sizing.md
           - guide/scaling.md
           - guide/disks.md
           - guide/tiered-storage.md
-          - guide/memory.md
-          - guide/scale.md
-          - guide/perf.md
           - guide/performance.md
   - Reference:
       - Overview: reference/index.md
@@ -162,6 +149,19 @@ nav:
       - Converters: reference/converters.md
       - reference/commands.md
       - reference/metrics.md
+      - Operations:
+          - reference/security.md
+          - reference/migration.md
+          - reference/backup.md
+          - reference/recovery.md
+          - reference/disks.md
+          - reference/tiered-storage.md
+          - reference/capacity.md
+          - reference/monitoring.md
+          - reference/apply.md
+          - reference/profiles.md
+          - reference/console.md
+      - reference/test-coverage.md
       - C++ API:
           - Headers: reference/api.md
           - HEADERS
@@ -185,4 +185,3 @@ nav:
       - internals/views.md
       - internals/views-runner.md
       - internals/kafka-suite.md
-      - internals/librdkafka-suite.md

@@ -515,7 +515,7 @@ if __name__ == "__main__":
 
 
 class Remedies(DamageTest):
-    """What docs/guide/log-verify.md says of `recover` and `copy` heals; `start` and `remove` are in the classes above."""
+    """What docs/reference/recovery.md says of `recover` and `copy` heals; `start` and `remove` are in the classes above."""
 
     def remedies(self):
         done = run("--output", "json", "log", "verify", self.partition)
