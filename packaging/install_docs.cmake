@@ -1,7 +1,11 @@
-# Installs the manual's pages and the examples that they link to. It runs at install time, with `source` set to the checkout.
+# Installs the manual's pages, and the changelog and the examples that they link to.
+# It runs at install time, with `source` set to the checkout.
 set(docs "${CMAKE_INSTALL_PREFIX}/share/doc/moldau")
 set(examples "${CMAKE_INSTALL_PREFIX}/share/moldau/examples")
 file(INSTALL "${source}/docs/" DESTINATION "${docs}")
+file(READ "${source}/CHANGELOG.md" changelog)
+string(REPLACE "](docs/" "](" changelog "${changelog}")
+file(WRITE "$ENV{DESTDIR}${docs}/CHANGELOG.md" "${changelog}")
 file(INSTALL "${source}/examples/" DESTINATION "${examples}" PATTERN build EXCLUDE REGEX "/examples/CMakeLists.txt$" EXCLUDE)
 file(INSTALL "${source}/connectors/example/CMakeLists.txt" "${source}/connectors/example/counter.cpp" DESTINATION "${examples}/connector")
 
@@ -16,6 +20,7 @@ function(redirect_links folder installed)
     string(REPLACE "](${up}include/" "](${up}../../include/" text "${original}")
     string(REPLACE "](${up}examples/" "](${up}../moldau/examples/" text "${text}")
     string(REPLACE "](${up}docs/" "](${up}../doc/moldau/" text "${text}")
+    string(REPLACE "](${up}CHANGELOG.md" "](${up}../doc/moldau/CHANGELOG.md" text "${text}")
     if(NOT text STREQUAL original)
       file(WRITE "$ENV{DESTDIR}${installed}/${page}" "${text}")
     endif()

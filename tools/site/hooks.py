@@ -17,6 +17,7 @@ from tools.site.search_index import page_entries
 ROOT = Path(__file__).resolve().parents[2]
 # MkDocs' own search loads its index by a request, which browsers refuse on file://. Only its search library is used.
 LUNR = Path(mkdocs.__file__).parent / "contrib" / "search" / "templates" / "search" / "lunr.js"
+ROOT_PAGES = {"README.md": "index.md", "CHANGELOG.md": "changelog.md"}
 PROPERTY_NAME = re.compile(r"(?<=></a><code>)[\w.]+")
 
 rules = RepositoryPages(ROOT)
@@ -49,8 +50,9 @@ def on_config(config: Any) -> None:
 
 def on_files(files: Any, config: Any) -> None:
     rules.site_paths = {f"docs/{file.src_uri}": file.src_uri for file in files if file.src_dir == config.docs_dir}
-    rules.site_paths |= {"README.md": "index.md"} | {f"include/{header}": page for page, header in api_sources.items()}
-    files.append(File.generated(config, "index.md", content=(ROOT / "README.md").read_text()))
+    rules.site_paths |= ROOT_PAGES | {f"include/{header}": page for page, header in api_sources.items()}
+    for source, page in ROOT_PAGES.items():
+        files.append(File.generated(config, page, content=(ROOT / source).read_text()))
     files.append(File.generated(config, "lunr.js", content=LUNR.read_text()))
     files.append(File.generated(config, "icon.svg", content=(ROOT / "src/admin/console/pages/icon.svg").read_text()))
     for page, header in api_sources.items():

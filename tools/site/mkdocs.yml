@@ -21,7 +21,8 @@ markdown_extensions:
   - pymdownx.highlight
   - pymdownx.superfences
 
-# index.md is README.md. hooks.py replaces CONNECTORS and HEADERS with the generated pages.
+# index.md is README.md, and changelog.md is CHANGELOG.md.
+# hooks.py replaces CONNECTORS and HEADERS with the generated pages.
 nav:
   - Home: index.md
   - guide/index.md
@@ -112,6 +113,7 @@ nav:
           - guide/containers.md
           - guide/kubernetes.md
           - guide/upgrading.md
+          - changelog.md
           - guide/going-back.md
       - Replace Kafka:
           - guide/migrating.md

@@ -56,6 +56,7 @@ class Mistakes(unittest.TestCase):
         (copy / "include").mkdir()
         (copy / "src").symlink_to(ROOT / "src")
         (copy / "README.md").write_text("# Home\n\n[a](docs/gone.md) [b](docs/page.md#gone) [c](src/gone.cpp)\n")
+        (copy / "CHANGELOG.md").write_text("# Changelog\n")
         (copy / "docs/page.md").write_text("# Page\n")
         (copy / "docs/forgotten.md").write_text("# Forgotten\n")
         settings = copy / "tools/site/mkdocs.yml"
