@@ -1,5 +1,6 @@
 """Runs the programs of docs/guide/python-client.md with confluent-kafka. Only the broker's address differs."""
 
+import re
 import signal
 import subprocess
 import unittest
@@ -8,6 +9,7 @@ from testbed import install
 from testbed.cases import FaultTest
 from testbed.guide import fenced_blocks
 from testbed.process import die_with_parent
+from testbed.tool import against
 from testbed.waiting import TIMEOUT_SECONDS
 
 
@@ -24,24 +26,27 @@ class PythonClientPage(FaultTest):
     def run_program(self, command):
         return subprocess.run(command, capture_output=True, text=True, timeout=TIMEOUT_SECONDS, check=False)
 
-    def consume(self, count):
-        """The consumer's lines, if it gets Ctrl-C once it has committed that many more records."""
+    def count_committed_records(self):
+        described = against(self.broker, "group", "describe", "billing").out
+        return sum(map(int, re.findall(r"orders +\d+ +(\d+) ", described)))
+
+    def consume_until(self, total):
+        """The consumer's lines, if it gets Ctrl-C once its group has committed `total` records."""
         output = self.folder / "consumed"
         with output.open("w") as out:
             process = subprocess.Popen(self.consumer, stdout=out, preexec_fn=die_with_parent)
         self.addCleanup(process.wait)
         self.addCleanup(process.kill)
-        self.until("the orders are printed", lambda: output.read_text().count("\n") >= count)
-        self.until("they are committed", lambda: self.tool(self.broker, "group", "list").rows[0][-1] == "0")
+        self.until("the orders are committed", lambda: self.count_committed_records() == total)
         process.send_signal(signal.SIGINT)
         self.assertEqual(process.wait(TIMEOUT_SECONDS), 0)
         return output.read_text().splitlines()
 
     def test_a_second_run_of_the_consumer_prints_only_newer_orders(self):
         self.assertEqual(self.run_program(self.producer).returncode, 0)
-        self.assertEqual(sorted(self.consume(3), key=lambda line: line.split()[0]), ["ann tea", "ann milk", "bob cake"])
+        self.assertEqual(sorted(self.consume_until(3), key=lambda line: line.split()[0]), ["ann tea", "ann milk", "bob cake"])
         self.tool(self.broker, "produce", "orders", "-k", "ann", stdin='{"product": "soup"}\n')
-        self.assertEqual(self.consume(1), ["ann soup"])
+        self.assertEqual(self.consume_until(4), ["ann soup"])
 
     def test_keys_get_the_same_partitions_as_with_our_producer(self):
         self.tool(self.broker, "topic", "alter", "orders", "-p", 31)
