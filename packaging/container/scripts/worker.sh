@@ -61,9 +61,6 @@ map_debezium_variables() {
   map_debezium_variable ADVERTISED_HOST_NAME rest.advertised.host.name
   read -r address _ <<<"${variables[HOST_NAME]:-$(hostname -I)}"
   if [ -n "$address" ]; then default_property rest.advertised.host.name "$address" "$worker_file"; fi
-  if [ ! -e "$worker_file" ]; then
-    for name in config offset status; do default_property "$name.storage.replication.factor" 1 "$worker_file"; done
-  fi
   set_log_level LOG_LEVEL "$worker_file"
 }
 

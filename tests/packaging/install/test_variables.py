@@ -367,7 +367,7 @@ class Worker(Scripts):
                          "CONNECT_STATUS_STORAGE_REPLICATION_FACTOR": "3"},
                         {"bootstrap.servers": "broker:9092", "group.id": "1", "config.storage.topic": "configs",
                          "offset.storage.topic": "offsets", "value.converter": "my.Own", "listeners": "http://localhost:8083",
-                         "rest.advertised.host.name": "worker", "config.storage.replication.factor": "1",
+                         "rest.advertised.host.name": "worker", "config.storage.replication.factor": None,
                          "status.storage.replication.factor": "3"})
 
     def test_protocols_in_bootstrap_servers_are_dropped_unless_they_hide_missing_security(self):
