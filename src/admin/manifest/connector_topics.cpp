@@ -219,6 +219,8 @@ std::map<std::string, std::string> find_used_topics(const resources& files, cons
   for (const std::string& topic : undeclared) {
     if (is_dead_letter_topic_of(topic, files))
       out.try_emplace(topic, "it is named like a declared topic's dead letters");
+    // The broker creates these, so no file declares them.
+    if (topic.starts_with("dlq.")) out.try_emplace(topic, "it is named like a share group's dead letters");
     if (is_retry_topic_of(topic, files)) out.try_emplace(topic, "it is named like a declared topic's retries");
   }
   return out;

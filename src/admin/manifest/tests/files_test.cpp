@@ -272,13 +272,15 @@ TEST(ManifestPlanner, KeepsAndNamesDeadLettersAndAnUnmanagedConnectorsTopics) {
   const resources files =
       parsed(document("Topic", "") + document("Connector", "  class: A\n  config: {topic: b}",
                                               "name: c, annotations: {strimzi.io/pause-reconciliation: 'true'}"));
-  const resources cluster{.topics = {{"a", {}}, {"a.DLT", {}}, {"b", {}}, {"gone.DLT", {}}}};
+  const resources cluster{.topics = {{"a", {}}, {"a.DLT", {}}, {"b", {}}, {"dlq.workers", {}}, {"gone.DLT", {}}}};
   const change_set changes = plan_changes(files, cluster, {.prune = selection::parse({"topic:*"}).value()});
   ASSERT_EQ(changes.differences.size(), 1U);
   EXPECT_TRUE(changes.deleted_topics.contains("gone.DLT"));
-  EXPECT_EQ(changes.warnings, (std::vector<std::string>{
-                                  "topic a.DLT isn't pruned, because it is named like a declared topic's dead letters",
-                                  "topic b isn't pruned, because connector c uses it, by its topic"}));
+  EXPECT_EQ(changes.warnings,
+            (std::vector<std::string>{
+                "topic a.DLT isn't pruned, because it is named like a declared topic's dead letters",
+                "topic b isn't pruned, because connector c uses it, by its topic",
+                "topic dlq.workers isn't pruned, because it is named like a share group's dead letters"}));
 }
 
 TEST(ManifestFiles, AMisspeltOrSecondBindingIsRefused) {
