@@ -124,11 +124,11 @@ void write_consumer(exposition& to, const statistics& of) {
   to.of_partitions("consumer_received_records_total", "counter", "Records polled.", &p::received_records);
   to.of_partitions("consumer_received_bytes_total", "counter", "Bytes fetched.", &p::received_bytes);
   to.of_partitions("consumer_position", "gauge", "Offset of the next record; -1 if unknown.",
-                   [](const p& of) { return of.position.value(); });
+                   [](const p& one) { return one.position.value(); });
   to.of_partitions("consumer_committed", "gauge", "Committed offset; -1 if unknown.",
-                   [](const p& of) { return of.committed.value(); });
+                   [](const p& one) { return one.committed.value(); });
   to.of_partitions("consumer_high_watermark", "gauge", "Where the partition ends; -1 if unknown.",
-                   [](const p& of) { return of.high_watermark.value(); });
+                   [](const p& one) { return one.high_watermark.value(); });
   to.of_partitions("consumer_lag", "gauge", "Records behind the end; -1 if unknown.", &p::lag);
 }
 

@@ -273,7 +273,8 @@ result<void> read_target(const settings& with, const std::string& topic, topic_o
     const bool is_in_key = !text_of(with, in_key).empty();
     if (is_in_key && !text_of(with, in_value).empty())
       return bad_setting(in_key, "It can't be set together with " + in_value);
-    (part == "database" ? into.database_field : into.collection_field) = {text_of(with, in_key, in_value), is_in_key};
+    (part == "database" ? into.database_field : into.collection_field) =
+        name_source{std::string(text_of(with, in_key, in_value)), is_in_key};
   }
   if ((into.database_field.path + into.collection_field.path).empty()) {
     return bad_setting("namespace.mapper", "FieldPathNamespaceMapper needs the field of a database or a collection");

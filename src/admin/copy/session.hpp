@@ -53,9 +53,8 @@ class session {
 template <typename T>
 [[nodiscard]] T run_inline(rt::task<T> work) {
   const auto awaiter = std::move(work).operator co_await();
-  const std::coroutine_handle<> frame = awaiter.await_suspend(std::noop_coroutine());
-  frame.resume();
-  MOLDAU_ASSERT(frame.done());
+  const bool has_suspended = awaiter.await_suspend(std::noop_coroutine());
+  MOLDAU_ASSERT(!has_suspended);
   return awaiter.await_resume();
 }
 

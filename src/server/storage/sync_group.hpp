@@ -91,7 +91,7 @@ class sync_group {
     }
 
    protected:
-    ~member() = default;
+    virtual ~member() = default;
 
    private:
     friend sync_group;
