@@ -1,5 +1,6 @@
 #include "server/metadata/replica_count.hpp"
 
+#include <fmt/format.h>
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
