@@ -19,12 +19,10 @@ if(MOLDAU_FUZZ)
   set(toolchain_options --gcc-install-dir=${gcc})
 endif()
 if(PROJECT_IS_TOP_LEVEL)
-  add_compile_options(-Wall -Wextra -Wpedantic -Wshadow=local -Wnon-virtual-dtor -Wno-missing-field-initializers)
+  add_compile_options(-Wall -Wextra -Wpedantic -Wnon-virtual-dtor -Wno-missing-field-initializers)
   # GCC reports these for correct code: in groups of sources, in coroutines, and after inlining the standard library.
   add_compile_options(-Wno-subobject-linkage -Wno-maybe-uninitialized -Wno-dangling-reference -Wno-mismatched-new-delete
                       -Wno-array-bounds -Wno-stringop-overflow -Wno-stringop-overread -Wno-free-nonheap-object)
-  # MOLDAU_TRY shadows its own variable when it is nested in a lambda.
-  add_compile_options(-Wno-shadow=compatible-local)
   add_link_options(-fuse-ld=lld)
   # Programs in the build folder load the compiler's libstdc++, which may be newer than the system's.
   execute_process(COMMAND ${CMAKE_CXX_COMPILER} ${toolchain_options} -print-file-name=libstdc++.so.6

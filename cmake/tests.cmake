@@ -205,8 +205,8 @@ function(moldau_test_code)
   cmake_parse_arguments(arg "SIMULATOR" "" "" ${ARGN})
   foreach(target IN LISTS arg_UNPARSED_ARGUMENTS)
     target_compile_options(${target} PRIVATE "$<$<CONFIG:Release>:-O$<IF:$<BOOL:${arg_SIMULATOR}>,g,0>;-g0>")
-    # GoogleTest's macros end in an else and declare names of their own, and tests loop over lists of literals.
-    target_compile_options(${target} PRIVATE -Wno-dangling-else -Wno-shadow=local -Wno-range-loop-construct)
+    # GoogleTest's macros end in an else, and tests loop over lists of literals.
+    target_compile_options(${target} PRIVATE -Wno-dangling-else -Wno-range-loop-construct)
   endforeach()
 endfunction()
 
