@@ -44,7 +44,8 @@ class PythonClientPage(FaultTest):
 
     def test_a_second_run_of_the_consumer_prints_only_newer_orders(self):
         self.assertEqual(self.run_program(self.producer).returncode, 0)
-        self.assertEqual(sorted(self.consume_until(3), key=lambda line: line.split()[0]), ["ann tea", "ann milk", "bob cake"])
+        self.assertEqual(sorted(self.consume_until(3), key=lambda line: line.split()[0]),
+                         ["ann tea", "ann milk", "bob cake"])
         self.tool(self.broker, "produce", "orders", "-k", "ann", stdin='{"product": "soup"}\n')
         self.assertEqual(self.consume_until(4), ["ann soup"])
 

@@ -24,9 +24,9 @@ def fuzz_files(part: str) -> list[str]:
 def part_folders() -> dict[str, list[str]]:
     """The subject of each part of the tests: its folders by MOLDAU_FOLDER_PARTS in cmake/tests.cmake, and its goal's."""
     rows = re.findall(r'^ +"(.+)=(\w+)"\)?$', (ROOT / "cmake" / "tests.cmake").read_text(), re.MULTILINE)
-    folders = [str(path.relative_to(ROOT)) for pattern in ("*/", "*/*/") for path in sorted(ROOT.glob(pattern))]
-    return {part: [folder for pattern, owner in rows if owner == part
-                   for folder in folders if re.fullmatch(pattern, folder)]
+    folders = [str(path.relative_to(ROOT)) for pattern in ("*/", "*/*/", "src/*/*/") for path in sorted(ROOT.glob(pattern))]
+    owners = {folder: next((owner for pattern, owner in rows if re.fullmatch(pattern, folder)), None) for folder in folders}
+    return {part: [folder for folder in folders if owners[folder] == part]
             + f"{goal.about} {goals.EVERY_PART_ABOUT}".split() + fuzz_files(part) for part, goal in goals.PARTS.items()}
 
 

@@ -78,7 +78,7 @@ auto amounts = flow.stream<std::string, long>("amounts").group_by_key();
 constexpr std::chrono::minutes minute(1);
 {calls}
 """
-        done = subprocess.run([os.environ["MOLDAU_CXX"], "-std=c++23", "-fsyntax-only", "-ferror-limit=0", "-x", "c++",
+        done = subprocess.run([os.environ["MOLDAU_CXX"], "-std=c++23", "-fsyntax-only", "-x", "c++",
                                "-I", INCLUDE, "-"], input=source, text=True, capture_output=True, timeout=120)
         self.assertNotEqual(done.returncode, 0)
         missing = [sentence for sentence in WRONG if sentence not in done.stderr]

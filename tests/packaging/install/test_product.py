@@ -121,7 +121,8 @@ class Installed(WithPrefix):
         self.check_files()
 
     def test_no_built_file_looks_for_libraries_in_the_working_directory(self):
-        for file in (BUILD / "bin/moldau", *BUILD.glob("libexec/moldau/*"), *BUILD.glob("lib/**/*.so"), *BUILD.glob("*.so")):
+        for file in (BUILD / "bin/moldau", *BUILD.glob("libexec/moldau/*"), *BUILD.glob("lib/**/*.so"),
+                     *BUILD.glob("*.so")):
             for path in re.findall(r"Library r(?:un)?path: \[(.*)\]", run("readelf", "--dynamic", file)):
                 self.assertNotIn("", path.split(":"), file)
 

@@ -40,7 +40,7 @@ class Generate(unittest.TestCase):
         return subprocess.run(command, capture_output=True, text=True, check=False)
 
     def generated(self, name):
-        with open(os.path.join(self.out, "wire", "protocol", name), encoding="utf-8") as file:
+        with open(os.path.join(self.out, "core", "wire", "protocol", name), encoding="utf-8") as file:
             return file.read()
 
     def assert_refused(self, text, line, message):
@@ -67,7 +67,7 @@ class Generate(unittest.TestCase):
     def test_leaves_files_alone_whose_content_stays(self):
         self.define(FINE)
         self.run_it()
-        header = os.path.join(self.out, "wire", "protocol", "ping_response.hpp")
+        header = os.path.join(self.out, "core", "wire", "protocol", "ping_response.hpp")
         os.utime(header, (1, 1))
         self.define(FINE.replace("name   string", "name   string?"))
         self.run_it()
@@ -80,7 +80,7 @@ class Generate(unittest.TestCase):
         self.run_it()
         os.remove(os.path.join(self.schemas, "protocol", "gone.schema"))
         self.run_it()
-        self.assertFalse(os.path.exists(os.path.join(self.out, "wire", "protocol", "gone.hpp")))
+        self.assertFalse(os.path.exists(os.path.join(self.out, "core", "wire", "protocol", "gone.hpp")))
 
     def test_names_strong_ids(self):
         self.define("data 0\n  at offset = -1\n  brokers [broker_id]\n", "ids")

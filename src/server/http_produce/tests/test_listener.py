@@ -73,7 +73,8 @@ class RegistryByDefault(unittest.TestCase):
         node, url = self.open_registry({
             "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
             "allow.everyone.if.no.acl.found": "true"})
-        self.assertEqual(run("acl", "add", "ANONYMOUS", "--operation=Write", "--topic=shop", bootstrap=node.bootstrap).code, 0)
+        added = run("acl", "add", "ANONYMOUS", "--operation=Write", "--topic=shop", bootstrap=node.bootstrap)
+        self.assertEqual(added.code, 0)
         self.assertEqual(ask(f"{url}/subjects/shop-value/versions", {"schema": AVRO})[0], 200)
         self.assertEqual(ask(f"{url}/subjects/shop-value", method="DELETE")[0], 403)
 
