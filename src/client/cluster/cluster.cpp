@@ -326,7 +326,7 @@ rt::task<result<void>> cluster::learn(std::set<std::string> topics) {
 rt::task<result<const topic_view*>> cluster::topic(std::string name, bool may_create, std::int64_t within_ms) {
   retry_timer timer(*this, within_ms);
   error last;
-  do {
+  for (bool has_time = true; has_time; has_time = co_await timer.wait()) {
     const topic_view* known = view_.topic(name);
     if (is_fresh(known)) co_return known;
     std::set<std::string> wanted;
@@ -346,7 +346,7 @@ rt::task<result<const topic_view*>> cluster::topic(std::string name, bool may_cr
     if (!is_retriable(code)) co_return std::unexpected(last);
     // A topic that nobody makes won't come by waiting.
     if (code == errc::unknown_topic_or_partition && !may_create) co_return std::unexpected(last);
-  } while (co_await timer.wait());
+  }
   co_return std::unexpected(last);
 }
 

@@ -67,7 +67,7 @@ rt::task<void> copier::run() {
 }
 
 rt::task<void> copier::read_missing_tails() {
-  do {
+  for (bool is_running = true; is_running; is_running = co_await source_.sleep_ms(tail_poll_ms)) {
     std::vector<partition_ptr> chosen = active_partitions();
     std::erase_if(chosen, [&](const partition_ptr& copy) {
       return !copy->is_in(partition_copy::phase::unread) || copy->retry_at > source_.world().now();
@@ -89,7 +89,7 @@ rt::task<void> copier::read_missing_tails() {
         note_failure(*copy, found ? owned.at(copy->name).error() : found.error(), true);
       }
     }
-  } while (co_await source_.sleep_ms(tail_poll_ms));
+  }
 }
 
 result<void> copier::collect(fetch_slot& slot, const copy::fetched_batches& fetched, copy::read_position& position) {
