@@ -10,7 +10,7 @@ namespace {
 void take_reset(property_reader& in, consumer_options& into) {
   constexpr std::string_view property = "auto.offset.reset";
   constexpr std::string_view by_duration = "by_duration:";
-  std::string text = "latest";
+  std::string text = "earliest";
   in.take(property, text);
   if (text == "earliest") {
     into.offset_reset = offset_reset::earliest;
