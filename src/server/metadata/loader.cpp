@@ -43,6 +43,8 @@ result<raft::snapshot_contents> loader::load_snapshot(raft::snapshot_id id, byte
   fresh.provenance = {.last_offset = id.end_offset - 1,
                       .last_epoch = id.epoch,
                       .last_timestamp_ms = contents.last_contained_log_timestamp_ms};
+  // A node copies its loader before the first `publish`, to read ahead in the log.
+  fresh.seal();
   next_ = std::move(fresh);
   changes_ = std::move(changes);
   dirty_ = true;

@@ -98,6 +98,16 @@ TEST(KafkasDirectory, ItsSnapshotSaysWhatItsLogSays) {
   EXPECT_EQ(update->image->provenance, from_log->provenance);
 }
 
+TEST(KafkasDirectory, ALoaderCanBeCopiedRightAfterASnapshot) {
+  loader original;
+  ASSERT_TRUE(
+      original.load_snapshot(*raft::parse_snapshot_file_name(snapshot_name), kafka_file(std::string(snapshot_name))));
+  loader copy = original;
+  const auto update = copy.publish();
+  ASSERT_TRUE(update);
+  EXPECT_TRUE(update->image->same_contents(*kafka_log_image(offset(104))));
+}
+
 TEST(KafkasDirectory, OurSnapshotHoldsKafkasRecordsByteForByte) {
   raft::control_state control;
   const auto from_log = kafka_log_image(offset(104), &control);
