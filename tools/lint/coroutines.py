@@ -1,4 +1,4 @@
-"""Finds the statements in which GCC runs a co_await that a condition should skip.
+"""Finds the statements with co_await that GCC miscompiles.
 
 coroutines.query describes them. A clean result is kept until the source's preprocessed text changes.
 """

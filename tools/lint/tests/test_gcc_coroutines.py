@@ -1,4 +1,4 @@
-"""The linter must find each statement in which GCC evaluates a co_await that should be skipped."""
+"""The linter must find each statement with co_await in which GCC evaluates something that should be skipped."""
 
 import subprocess
 import tempfile
@@ -16,6 +16,9 @@ if (yes && no && same(co_await wait())) flag = true;
 if (no || (no && co_await wait())) flag = true;
 flag = no && co_await wait();
 const bool stored = no && co_await wait(); while (stored) break;
+co_await take(no ? wait() : ready());
+if (no && co_await take(wait())) flag = true;
+for (int i = 0; i < 2; co_await ready()) { if (++i > 2) wait(); continue; }
 """.splitlines()
 UNSAFE = """\
 if (no && co_await wait() && yes) flag = true;
@@ -28,6 +31,10 @@ flag |= no && co_await wait();
 std::optional<bool> wrapped; wrapped = no && co_await wait();
 if ((no && co_await wait()) == yes) flag = true;
 co_return no && co_await wait();
+if ((no && co_await wait()) || no) flag = true;
+co_await take(no ? take(wait()) : ready());
+if (co_await ready() || wait().await_resume()) flag = true;
+do { if (++line > current + 1) { wait(); break; } continue; } while (!co_await ready());
 """.splitlines()
 PRELUDE = """\
 #include <coroutine>
@@ -46,6 +53,7 @@ struct ready : std::suspend_never { bool await_resume() { return true; } };
 bool flag, yes = true, no = false;
 int current;
 ready wait() { std::printf("%d\\n", current); return {}; }
+ready take(const ready&) { return {}; }
 bool same(bool value) { return value; }
 """
 

@@ -227,13 +227,13 @@ class OpenNode(unittest.TestCase):
 
     def test_a_refused_line_is_stored_as_a_dead_letter(self):
         long = "x" * 2_000_000
-        status, *reports = ask(f"{self.url}/topics/logs/lines?key=web", f"a\n{long}\nb".encode())
+        status, *reports = ask(f"{self.url}/topics/weblog/lines?key=web", f"a\n{long}\nb".encode())
         self.assertEqual((status, [one.get("error_code") for one in reports]), (200, [None, 413, None]))
-        self.assertIn("stored in the topic http-dlq.logs", reports[1]["message"])
-        self.assertEqual([one["value"] for one in records_of(self.node, "logs")], ["a", "b"])
-        letter, = records_of(self.node, "http-dlq.logs")
+        self.assertIn("stored in the topic http-dlq.weblog", reports[1]["message"])
+        self.assertEqual([one["value"] for one in records_of(self.node, "weblog")], ["a", "b"])
+        letter, = records_of(self.node, "http-dlq.weblog")
         headers = dict(letter["headers"])
-        self.assertEqual((letter["key"], letter["value"] == long, headers["__http.errors.topic"]), ("web", True, "logs"))
+        self.assertEqual((letter["key"], letter["value"] == long, headers["__http.errors.topic"]), ("web", True, "weblog"))
         self.assertIn("max.message.bytes", headers["__http.errors.message"])
 
     def test_nothing_is_written_if_a_dead_letter_cannot_be_stored(self):
