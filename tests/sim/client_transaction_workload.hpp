@@ -166,7 +166,8 @@ class transaction_workload {
       const std::map<topic_partition, offset> start{{place, offset(0)}};
       (co_await reader.assign(start)).value();
       const rt::time_point until = host_.core().now() + 2min;
-      while ((co_await reader.position(place)).value() < end && host_.core().now() < until) {
+      while ((co_await reader.position(place)).value() < end) {
+        if (host_.core().now() >= until) break;
         const polled got = (co_await reader.poll(500ms)).value();
         for (const record_batch& batch : got.batches) {
           for (const record_view& record : batch) out.emplace_back(as_text(*record.value));

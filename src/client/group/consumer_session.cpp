@@ -236,7 +236,8 @@ rt::task<void> consumer_session::heartbeat() {
     // Also while the consumer is being closed: its last commit needs the epoch.
     accept_response(got->message, sent_at);
   } else if (!is_over()) {
-    co_await handle_refusal(got ? refusal_in(got->message) : cluster_->with_cause(got.error()));
+    error refusal = got ? refusal_in(got->message) : cluster_->with_cause(got.error());
+    co_await handle_refusal(std::move(refusal));
   }
 }
 

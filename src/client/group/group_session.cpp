@@ -427,7 +427,8 @@ rt::task<void> group_session::leave(std::string reason, bool even_if_static) {
   if (const connection_ptr round = round_connection_; round && is_over() && options_.instance_id) round->close();
   if (my_id.empty() || (options_.instance_id && !even_if_static)) co_return;
   // The second attempt finds a coordinator that has moved since the last request.
-  if (!co_await send_leave(my_id, reason) && cluster_->world().now() < until) co_await send_leave(my_id, reason);
+  const bool has_left = co_await send_leave(my_id, reason);
+  if (!has_left && cluster_->world().now() < until) co_await send_leave(my_id, reason);
 }
 
 rt::task<bool> group_session::send_leave(const std::string& member_id, const std::string& reason) {

@@ -199,8 +199,8 @@ rt::task<result<void>> log_manager::write_checkpoints_held(directory_state& in) 
   }
   if (!rebuilds && !outdated.any()) co_return result<void>{};
   const auto write_outdated = [this, &in, outdated] { return outdated.write(world_.files(), in.path, in.checkpoints); };
-  const auto done =
-      co_await (rebuilds ? replace_checkpoints(in, std::move(rebuilt)) : run_on_disk(in.index, write_outdated));
+  auto writing = rebuilds ? replace_checkpoints(in, std::move(rebuilt)) : run_on_disk(in.index, write_outdated);
+  const auto done = co_await std::move(writing);
   if (done) co_return done;
   fail_directory(in.index, done.error());
   if (can_spare(in.index)) co_return result<void>{};

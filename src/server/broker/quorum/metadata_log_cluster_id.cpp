@@ -42,7 +42,8 @@ rt::task<result<void>> metadata_log::found_cluster() {
     co_await pause(cluster_id_retry_ms);
     if (stopping_ || failed_) co_return fail(errc::closed, "this node is stopping");
   }
-  co_return co_await adopt_cluster_id(cluster_id_.empty() ? random_uuid(world_).to_string() : cluster_id_);
+  std::string id = cluster_id_.empty() ? random_uuid(world_).to_string() : cluster_id_;
+  co_return co_await adopt_cluster_id(std::move(id));
 }
 
 rt::task<result<void>> metadata_log::adopt_cluster_id(std::string id) {
