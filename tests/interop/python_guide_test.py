@@ -13,6 +13,12 @@ from testbed.tool import against
 from testbed.waiting import TIMEOUT_SECONDS
 
 
+def prepare_for_ctrl_c():
+    die_with_parent()
+    # A shell's background job inherits an ignored SIGINT.
+    signal.signal(signal.SIGINT, signal.SIG_DFL)
+
+
 class PythonClientPage(FaultTest):
     def setUp(self):
         super().setUp()
@@ -34,7 +40,7 @@ class PythonClientPage(FaultTest):
         """The consumer's lines, if it gets Ctrl-C once its group has committed `total` records."""
         output = self.folder / "consumed"
         with output.open("w") as out:
-            process = subprocess.Popen(self.consumer, stdout=out, preexec_fn=die_with_parent)
+            process = subprocess.Popen(self.consumer, stdout=out, preexec_fn=prepare_for_ctrl_c)
         self.addCleanup(process.wait)
         self.addCleanup(process.kill)
         self.until("the orders are committed", lambda: self.count_committed_records() == total)

@@ -213,6 +213,8 @@ result<std::vector<topic_partition>> chosen_partitions(client::consumer& consume
 /// A member waits for its topics and its coordinator for ever: here they must answer once.
 result<void> join(client::consumer& consumer, const consume_arguments& told, member_watch& member) {
   MOLDAU_TRY_ASSIGN(const auto partitions, chosen_partitions(consumer, told));
+  // This call asks the coordinator.
+  MOLDAU_TRY(consumer.committed({}).get());
   member.set_first_partitions(partitions);
   return consumer.subscribe(told.topics, member.listener(consumer)).get();
 }
