@@ -137,7 +137,7 @@ def parse_arguments(program: str, description: str | None, lines: list[Line]) ->
                          "and ./dev help says how ./dev release and ./dev soak differ")
     chosen = [line for line in lines if not options.parts or {line.name, line.part}.intersection(options.parts)]
     if options.since is not None:
-        released = {"{}.{}".format(*release.version): release.commit for release in RELEASES}
+        released = {release.name: release.commit for release in RELEASES}
         changed = sources.changed_files(ROOT, released.get(options.since, options.since))
         if changed is None:
             parser.error(f"--since '{options.since}' is no release or commit that this checkout knows")
@@ -157,8 +157,7 @@ def check_machine(lines: list[Line]) -> None:
             if need == "rapidjson" and not RAPIDJSON.is_dir():
                 raise SystemExit(f"dev: {line.name} needs Debian's package rapidjson-dev; or name other parts")
             if need == "history":
-                for release in RELEASES:
-                    release.require_commit()
+                RELEASES[-1].require_commit()
             if need not in ("root", "rapidjson", "history") and not shutil.which(need):
                 raise SystemExit(f"dev: {line.name} needs the program {need} on the PATH; or name other parts")
 

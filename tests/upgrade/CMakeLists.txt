@@ -1,17 +1,17 @@
-# Upgrades from each released commit to the installed product. A first run builds that commit; releases.py lists them.
-if(NOT TARGET moldau OR MOLDAU_SANITIZE)
+# Today's build opens the recorded data of each release, and takes over a running cluster of the last one.
+if(NOT TARGET moldau OR NOT TARGET python_binding OR MOLDAU_SANITIZE)
   return()
 endif()
-set(common KIND install SLOW PROGRAM NEEDS product parquet python_binding READS . PACKAGES test_databases test_java test_mqtt
-           TIMEOUT 5400 ENVIRONMENT MOLDAU_BUILD=${PROJECT_BINARY_DIR})
-foreach(commit 052bb61 e22d06f 4323cc81 793025f8 47a3b7bb 0ebcaebb 8bb30d81)
-  moldau_test(upgrade.from_${commit} PYTHON run.py test_upgrade Upgrade ${common} MOLDAU_RELEASE=${commit})
+set(common KIND faults SLOW PROGRAM READS tests/upgrade
+           ENVIRONMENT MOLDAU_BUILD=${PROJECT_BINARY_DIR} MOLDAU_WORD_COUNT=$<TARGET_FILE:streams_word_count>)
+foreach(release 0.1 0.2 0.3 0.4 0.5 0.6 0.7 0.8)
+  string(REPLACE "." "_" suffix ${release})
+  moldau_test(upgrade.recorded_${suffix} PYTHON run.py test_recordings -v NEEDS python_binding sql_engine
+              ${common} MOLDAU_RELEASE=${release})
 endforeach()
-moldau_test(upgrade.cluster_goes_back PYTHON run.py test_way_back Cluster ${common} MOLDAU_RELEASE=8bb30d81)
-moldau_test(upgrade.workers_go_back PYTHON run.py test_way_back Workers ${common} MOLDAU_RELEASE=8bb30d81)
-moldau_test(upgrade.linked_programs PYTHON run.py test_upgrade LinkedPrograms ${common} MOLDAU_RELEASE=8bb30d81)
-moldau_test(upgrade.linked_programs_of_0ebcaebb PYTHON run.py test_upgrade LinkedPrograms ${common} MOLDAU_RELEASE=0ebcaebb)
-moldau_test(upgrade.linked_programs_of_47a3b7bb PYTHON run.py test_upgrade LinkedPrograms ${common} MOLDAU_RELEASE=47a3b7bb)
-moldau_test(upgrade.linked_programs_of_793025f8 PYTHON run.py test_upgrade LinkedPrograms ${common} MOLDAU_RELEASE=793025f8)
-moldau_test(upgrade.connect_bytes UNITTEST test_released_bytes WORKING_DIRECTORY ${PROJECT_SOURCE_DIR}/tests/connect/connectors
-            ${common} MOLDAU_RELEASE=8bb30d81 MOLDAU_CONNECTORS=${CMAKE_BINARY_DIR}/lib/connectors)
+# It downloads MinIO, MongoDB, chDB, OpenSearch and Iceberg's Java library.
+moldau_test(upgrade.recorded_servers PYTHON run.py test_servers -v NEEDS parquet PACKAGES test_databases test_java test_mqtt
+            ${common})
+# Its first run builds the last release, with clang 19.
+moldau_test(upgrade.rolling PYTHON run.py test_rolling_upgrade -v NEEDS python_binding sql_engine PACKAGES test_java
+            TIMEOUT 5400 ${common})

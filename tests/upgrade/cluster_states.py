@@ -3,11 +3,14 @@
 import contextlib
 import json
 import os
+from typing import Any
 
-from confluent_kafka import Consumer, Producer
+from confluent_kafka import AcknowledgeType, Consumer, Producer, ShareConsumer
 from testbed.tool import run
 from testbed.waiting import TIMEOUT_SECONDS
+from testbed.worker import call
 
+from tests.upgrade.ports import RESTORED_PORT
 from tests.upgrade.state import State
 
 MIB = 1 << 20
@@ -34,11 +37,37 @@ class Records(State):
         self.test.assertRegex(self.tool("config", "describe", "topic", "records").out, r"max.message.bytes +2000000")
 
 
+class ChangedTopics(State):
+    """A topic that has got more partitions, and one that has replaced a deleted topic of its name."""
+
+    def create(self) -> None:
+        self.create_topic("grown")
+        self.tool("topic", "alter", "grown", "-p", 2)
+        self.create_topic("renewed")
+        self.produce("renewed", ["deleted"])
+        self.tool("topic", "delete", "renewed")
+        self.test.until("the topic is gone", lambda: not list(self.test.folder.glob("node-*/data/renewed-0")))
+        self.create_topic("renewed")
+
+    def advance(self) -> None:
+        numbers = self.next_numbers()
+        self.produce("grown", numbers, "-p", 1)
+        self.produce("renewed", numbers)
+
+    def check(self) -> None:
+        for topic in ("grown", "renewed"):
+            self.test.assertEqual(list(map(int, self.read(topic))), list(range(self.count)))
+
+
 class CompactedTable(State):
+    remembered = ("count", "rows")
+
     def create(self):
         self.create_topic("table", "-c", "cleanup.policy=compact", "-c", "segment.ms=1", "-c",
                           "min.cleanable.dirty.ratio=0")
         self.rows = {}
+        self.advance()
+        self.test.until("the table is compacted", lambda: len(self.read("table", "--json")) < self.count)
 
     def advance(self):
         for _ in range(2):
@@ -55,6 +84,7 @@ class CompactedTable(State):
 class ClassicGroup(State):
     """Each member goes on exactly where the previous one committed."""
 
+    remembered = ("count", "committed")
     protocol = "classic"
 
     def create(self):
@@ -84,16 +114,20 @@ class ConsumerGroup(ClassicGroup):
 
 
 class Transactions(State):
-    """One producer lives through the whole upgrade, and has a transaction open at every restart."""
+    """The producer has a transaction open at every restart. The next producer aborts the one in a recording."""
 
     since = (0, 3)
+    remembered = ("count", "committed")
 
     def create(self):
         self.create_topic("payments", partitions=3)
+        self.committed = []
+        self.start()
+
+    def start(self) -> None:
         self.producer = Producer({"bootstrap.servers": self.test.bootstrap, "transactional.id": "payer",
                                   "transaction.timeout.ms": 900000, "log_level": 2})
         self.producer.init_transactions(TIMEOUT_SECONDS)
-        self.committed = []
         self.begin()
 
     def begin(self):
@@ -112,6 +146,9 @@ class Transactions(State):
 
     def check(self):
         self.expect(lambda: sorted(map(int, self.read("payments", "--committed"))), self.committed)
+
+    def stop(self) -> None:
+        del self.producer
 
 
 class Access(State):
@@ -139,30 +176,48 @@ class Access(State):
 
 
 class Schemas(State):
-    since = (0, 3)
+    """Ids, texts and GUIDs stay as the release has served them, and new ids go on from the old ones."""
 
-    def schema(self, version):
-        return {"type": "record", "name": "order",
-                "fields": [{"name": f"field{number}", "type": "int", "default": 0} for number in range(version)]}
+    since = (0, 3)
+    remembered = ("count", "served")
+
+    def create(self) -> None:
+        self.served: list[dict[str, Any]] = []
+
+    def register(self, subject: str, kind: str, text: str) -> None:
+        file = self.folder / f"schema.{kind}"
+        file.write_text(text)
+        self.tool("schema", "register", subject, file, "--schema-registry", self.test.registries[0])
+        answer = call(self.test.registries[0], "GET", f"/subjects/{subject}/versions/{self.count}").json
+        self.test.assertEqual(answer["id"], len(self.served) + 1)
+        self.served.append({name: answer[name] for name in ("subject", "version", "id", "schema", "guid") if name in answer})
 
     def advance(self):
         self.count += 1
-        file = self.folder / "order.avsc"
-        file.write_text(json.dumps(self.schema(self.count)))
-        self.tool("schema", "register", "orders-value", file, "--schema-registry", self.test.registries[0])
+        numbers = range(self.count)
+        self.register("orders-value", "avsc", json.dumps({"type": "record", "name": "order", "fields": [
+            {"name": f"field{number}", "type": "int", "default": 0} for number in numbers]}))
+        # Releases up to 0.5 stored another text for a map that precedes a nested message.
+        self.register("carts-value", "proto", 'syntax = "proto3"; message Cart { map<string, int32> counts = 1; '
+                      "message Owner { string name = 1; } "
+                      + "".join(f"Owner owner{number} = {number + 2}; " for number in numbers) + "}")
 
     def check(self):
         for registry in self.test.registries:
-            for version in range(1, self.count + 1):
-                # The ids must go on from those of the released version.
-                done = self.tool("schema", "get", "--id", version, "--schema-registry", registry)
-                self.test.assertEqual(done.json, self.schema(version))
+            for served in self.served:
+                def fetch(registry=registry, served=served):
+                    answer = call(registry, "GET", f"/subjects/{served['subject']}/versions/{served['version']}").json
+                    return {name: answer.get(name) for name in served}
+
+                self.expect(fetch, served)
+                self.test.assertEqual(call(registry, "GET", f"/schemas/ids/{served['id']}").json["schema"], served["schema"])
 
 
 class Queue(State):
     """A share group, which always leaves half of the newest jobs for later."""
 
     since = (0, 4)
+    remembered = ("count", "finished")
 
     def create(self):
         self.create_topic("jobs")
@@ -177,6 +232,36 @@ class Queue(State):
         jobs = self.tool("consume", "jobs", "--share", "-g", "workers", "-c", len(wanted)).lines
         self.test.assertEqual(sorted(map(int, jobs)), list(wanted))
         self.finished = wanted.stop
+
+
+class DeadLetters(State):
+    """Each round sends two more of a share group's dead letters back to its topic."""
+
+    since = (0, 5)
+    LETTERS = 30
+
+    def create(self) -> None:
+        self.create_topic("failing")
+        self.create_topic("dlq.failing", "-c", "errors.deadletterqueue.group.enable=true")
+        self.tool("config", "set", "group", "rejecting", "share.auto.offset.reset=earliest",
+                  "errors.deadletterqueue.topic.name=dlq.failing", "errors.deadletterqueue.copy.record.enable=true")
+        self.produce("failing", range(self.LETTERS))
+        settings = {"bootstrap.servers": self.test.bootstrap, "group.id": "rejecting", "share.acknowledgement.mode": "explicit"}
+        with contextlib.closing(ShareConsumer(settings)) as worker:
+            worker.subscribe(["failing"])
+
+            def reject_jobs() -> bool:
+                for job in worker.poll(0.5):
+                    worker.acknowledge(job, AcknowledgeType.REJECT)
+                return len(self.read("dlq.failing")) == self.LETTERS
+
+            self.test.until("each job has a dead letter", reject_jobs)
+
+    def advance(self) -> None:
+        self.tool("group", "redrive", "rejecting", "--execute", "-c", len(self.next_numbers(2)))
+
+    def check(self) -> None:
+        self.test.assertEqual(self.read("failing")[self.LETTERS:], self.read("dlq.failing")[:self.count])
 
 
 class TieredTopic(State):
@@ -203,26 +288,64 @@ class TieredTopic(State):
 
 
 class Backups(State):
-    """Each round verifies the earlier backups, and restores the newest of them into a new node."""
+    """Each round verifies the earlier backups, and restores the newest of them over the previous round's restore."""
 
     since = (0, 4)
+    remembered = ("count", "saved")
 
     def create(self):
         self.create_topic("saved")
-        self.store = self.folder / "store"
+        self.advance()
+        self.back_up()
+
+    def back_up(self) -> None:
+        self.tool("backup", "create", self.folder / "store", "-t", "saved")
+        self.saved = self.count
 
     def advance(self):
         self.produce("saved", self.next_numbers())
 
     def check(self):
-        if self.store.exists():
-            self.tool("backup", "verify", self.store)
-            with self.test.broker_on(self.folder / f"restored-{self.count}") as node:
-                self.test.tool(node, "restore", self.store, "-t", "saved", "--replication-factor", 1)
-                self.test.assertEqual(self.test.tool(node, "consume", "saved", "-e").lines,
-                                      list(map(str, range(self.saved))))
-        self.tool("backup", "create", self.store, "-t", "saved")
-        self.saved = self.count
+        self.tool("backup", "verify", self.folder / "store")
+        node = self.test.single_node(self.folder / "restored", RESTORED_PORT).start()
+        self.test.tool(node, "restore", self.folder / "store", "-t", "saved", "--replication-factor", 1)
+        self.test.assertEqual(self.test.tool(node, "consume", "saved", "-e").lines, list(map(str, range(self.saved))))
+        self.test.end(node)
+        self.back_up()
 
 
-KINDS = (Records, CompactedTable, ClassicGroup, ConsumerGroup, Transactions, Access, Schemas, Queue, TieredTopic, Backups)
+class Journal(State):
+    """Small writes, which go through the journal. A killed recording has the last of them only there."""
+
+    since = (0, 4)
+    # A broker creates its journal after 256 small writes.
+    FIRST_WRITES = 300
+
+    def create(self) -> None:
+        self.create_topic("journaled")
+        self.write(self.FIRST_WRITES)
+
+    def write(self, count: int) -> None:
+        producer = Producer({"bootstrap.servers": self.test.bootstrap, "enable.idempotence": True, "linger.ms": 0})
+        for number in self.next_numbers(count):
+            producer.produce("journaled", f"journaled {number}")
+            self.test.assertEqual(producer.flush(TIMEOUT_SECONDS), 0)
+
+    def advance(self) -> None:
+        self.write(5)
+
+    def check(self) -> None:
+        self.test.assertEqual(self.read("journaled"), [f"journaled {number}" for number in range(self.count)])
+
+    def lose_last_write(self) -> None:
+        """Does to the killed nodes' segments what a power cut may do."""
+        value = f"journaled {self.count - 1}".encode()
+        for node in self.test.cluster:
+            self.test.assertTrue(any(value in lane.read_bytes() for lane in node.data.glob(".moldau-journal-*")))
+            self.test.assertTrue(list(node.data.glob("journaled-0/.moldau-journal-*")), "the segment has no marker")
+            segment, = node.data.glob("journaled-0/*.log")
+            os.truncate(segment, segment.read_bytes().rindex(value))
+
+
+KINDS = (Records, ChangedTopics, CompactedTable, ClassicGroup, ConsumerGroup, Transactions, Access, Schemas, Queue,
+         DeadLetters, TieredTopic, Backups, Journal)

@@ -1,14 +1,13 @@
-"""Connectors with their configurations and offsets. Each `advance` runs while the worker is stopped."""
+"""Connectors and views, with their configurations and offsets. Each `advance` runs while the worker is stopped.
+
+The worker runs in the deployment's folder, and the configurations have relative paths, so that a recording can move.
+"""
 
 import contextlib
 import json
 import sqlite3
-
-from testbed.servers.databases import MariaDb, Postgres
-from testbed.servers.iceberg import SINK, Catalog
-from testbed.servers.minio import Minio
-from testbed.servers.mongodb import MongoDb
-from testbed.servers.mosquitto import Mosquitto
+from collections.abc import Iterable, Mapping
+from typing import Any
 
 from tests.upgrade.state import State
 
@@ -21,170 +20,151 @@ class Pipeline(State):
 
     since = (0, 2)
 
-    def send(self, numbers):
+    def connectors(self) -> Mapping[str, Mapping[str, Any]]:
+        """The configurations by their names."""
         raise NotImplementedError
 
-    def arrived(self):
+    def send(self, numbers: range) -> None:
         raise NotImplementedError
 
-    def advance(self):
+    def arrived(self) -> Iterable[int]:
+        raise NotImplementedError
+
+    def connect(self) -> None:
+        for name, config in self.connectors().items():
+            self.test.worker.create(name, dict(config))
+
+    def advance(self) -> None:
         self.send(self.next_numbers())
 
-    def check(self):
-        self.expect(lambda: sorted(self.arrived()), list(range(self.count)), self.test.worker.log_tail)
+    def expect_flow(self, fetch: Any, wanted: Any) -> None:
+        def fetch_unless_failed() -> Any:
+            statuses = self.test.worker.ask("GET", "/connectors?expand=status").text
+            self.test.assertNotIn('"FAILED"', statuses)
+            return fetch()
 
-    def connect(self, name, config):
-        self.test.worker.create(name, config)
+        self.expect(fetch_unless_failed, wanted, self.test.worker.log_tail)
 
-    def start_server(self, server):
-        self.test.addCleanup(getattr(server, "remove", server.kill))
-        return server.start()
+    def check(self) -> None:
+        self.expect_flow(lambda: sorted(self.arrived()), list(range(self.count)))
+
+    def rewind(self, connector: str, topic: str) -> None:
+        """Afterwards, only the position that the sink has stored in its target prevents duplicates."""
+        self.tool("group", "reset", f"connect-{connector}", "-t", topic, "--to", "earliest", "--execute")
 
 
 class Files(Pipeline):
-    def create(self):
+    def create(self) -> None:
         self.create_topic("files")
-        self.input, self.output = self.folder / "input", self.folder / "output"
-        self.input.touch()
-        self.output.touch()
-        self.connect("file-source", {"connector.class": "FileStreamSource", "file": self.input, "topic": "files"})
-        self.connect("file-sink", {"connector.class": "FileStreamSink", "file": self.output, "topics": "files"})
+        (self.folder / "input").touch()
+        (self.folder / "output").touch()
 
-    def send(self, numbers):
-        with self.input.open("a") as file:
+    def connectors(self) -> Mapping[str, Mapping[str, Any]]:
+        return {"file-source": {"connector.class": "FileStreamSource", "file": f"{self.name}/input", "topic": "files"},
+                "file-sink": {"connector.class": "FileStreamSink", "file": f"{self.name}/output", "topics": "files"}}
+
+    def send(self, numbers: range) -> None:
+        with (self.folder / "input").open("a") as file:
             file.writelines(f"{number}\n" for number in numbers)
 
-    def arrived(self):
-        return map(int, self.output.read_text().split("\n")[:-1])
+    def arrived(self) -> Iterable[int]:
+        return map(int, (self.folder / "output").read_text().split("\n")[:-1])
 
 
 class SqlTables(Pipeline):
     """The sink inserts without a key, and keeps its position in the offset table."""
 
-    def execute(self, database, statement):
+    prefix = "sql"
+    settings: Mapping[str, Any] = {}
+
+    @property
+    def topic(self) -> str:
+        return f"{self.prefix}-rows"
+
+    def execute(self, database: str, statement: str) -> list[Any]:
         with contextlib.closing(sqlite3.connect(self.folder / database, timeout=60)) as connection, connection:
             return connection.execute(statement).fetchall()
 
-    def create(self):
-        self.create_topic("sql-rows")
+    def create(self) -> None:
+        self.create_topic(self.topic)
         self.execute("source", "CREATE TABLE rows (id INTEGER NOT NULL PRIMARY KEY, number INTEGER)")
-        self.execute("copy", 'CREATE TABLE "sql-rows" (id INTEGER, number INTEGER)')
-        self.connect("sql-source", {
-            "connector.class": "io.confluent.connect.jdbc.JdbcSourceConnector", "mode": "incrementing",
-            "connection.url": f"jdbc:sqlite:{self.folder}/source", "incrementing.column.name": "id",
-            "table.whitelist": "rows", "topic.prefix": "sql-", "poll.interval.ms": 200})
-        self.connect("sql-sink", {"connector.class": "io.confluent.connect.jdbc.JdbcSinkConnector", "topics": "sql-rows",
-                                  "connection.url": f"jdbc:sqlite:{self.folder}/copy"})
+        self.execute("copy", f'CREATE TABLE "{self.topic}" (id INTEGER, number INTEGER)')
 
-    def send(self, numbers):
+    def connectors(self) -> Mapping[str, Mapping[str, Any]]:
+        return {
+            f"{self.prefix}-source": {
+                "connector.class": "io.confluent.connect.jdbc.JdbcSourceConnector", "mode": "incrementing",
+                "connection.url": f"jdbc:sqlite:{self.name}/source", "incrementing.column.name": "id",
+                "table.whitelist": "rows", "topic.prefix": f"{self.prefix}-", "poll.interval.ms": 200, **self.settings},
+            f"{self.prefix}-sink": {
+                "connector.class": "io.confluent.connect.jdbc.JdbcSinkConnector", "topics": self.topic,
+                "connection.url": f"jdbc:sqlite:{self.name}/copy", **self.settings}}
+
+    def start(self) -> None:
+        self.rewind(f"{self.prefix}-sink", self.topic)
+
+    def send(self, numbers: range) -> None:
         self.execute("source", f"INSERT INTO rows (number) VALUES {', '.join(f'({number})' for number in numbers)}")
 
-    def arrived(self):
-        return [number for number, in self.execute("copy", 'SELECT number FROM "sql-rows"')]
+    def arrived(self) -> Iterable[int]:
+        return [number for number, in self.execute("copy", f'SELECT number FROM "{self.topic}"')]
+
+    def check(self) -> None:
+        """The records keep their form: they have keys only if the source has begun with the edition."""
+        super().check()
+        records = [json.loads(line) for line in self.read(self.topic, "--json")]
+        self.test.assertEqual({record["key"] is not None for record in records}, {bool(self.settings)})
 
 
-class PostgresChanges(Pipeline):
-    since = (0, 3)
-    server, name = Postgres, "postgres"
-
-    def create(self):
-        self.database = self.server()
-        self.test.addCleanup(self.database.remove)
-        self.database.run("CREATE DATABASE shop;")
-        self.database.run("CREATE TABLE numbers (number int PRIMARY KEY);", "shop")
-        self.topic = f"{self.name}.{self.database.schema('shop')}.numbers"
-        self.create_topic(self.topic)
-        self.connect(self.name, self.database.connector("shop", self.name) | PLAIN_JSON)
-
-    def send(self, numbers):
-        self.database.run("".join(f"INSERT INTO numbers VALUES ({number});" for number in numbers), "shop")
-
-    def arrived(self):
-        return [json.loads(line)["after"]["number"] for line in self.read(self.topic)]
+class SqlTablesWithEdition(SqlTables):
+    since = (0, 8)
+    prefix = "edition"
+    settings: Mapping[str, Any] = {"moldau.edition": 2027}
 
 
-class MariaDbChanges(PostgresChanges):
-    server, name = MariaDb, "mariadb"
+class Views(Pipeline):
+    """The first records are deleted once the views have read them, so a view that lost its state would lack them."""
+
+    since = (0, 8)
+    QUERIES = (
+        ("totals", "SELECT number % 3 AS shop, count(*) AS sales, sum(number) AS total, min(number) AS lowest, "
+                   "count(DISTINCT number % 7) AS kinds FROM sales GROUP BY ALL"),
+        ("smallest", "SELECT number FROM sales ORDER BY number LIMIT 3"),
+        ("named", "SELECT s.number, n.name FROM sales s JOIN latest('shops') n ON s.number % 3 = n.id"),
+        ("even", "SELECT number FROM sales WHERE number % 2 = 0"),
+        ("overall", "SELECT sum(sales) AS sales FROM totals"))
+
+    def create(self) -> None:
+        self.create_topic("sales")
+        self.create_topic("shops", "-c", "cleanup.policy=compact")
+        self.send(self.next_numbers())
+
+    def connect(self) -> None:
+        for name, query in self.QUERIES:
+            self.tool("sql", f"CREATE MATERIALIZED VIEW {name} AS {query}", "--worker", f"http://{self.test.worker.name}")
+        self.tool("topic", "delete-records", "sales", f"0:{self.count}")
+
+    def send(self, numbers: range) -> None:
+        self.produce("sales", (json.dumps({"number": number}) for number in numbers))
+        self.produce("shops", (f"{shop}|" + json.dumps({"id": shop, "name": f"shop {shop} at {numbers.stop}"})
+                               for shop in range(3)), "-K", "|")
+
+    def rows(self, view: str) -> list[list[Any]]:
+        records = map(json.loads, self.read(view, "--committed", "--json"))
+        values = {record["key"] or record["offset"]: record["value"] for record in records}.values()
+        return sorted(list(json.loads(value).values()) for value in values if value is not None)
+
+    def expected_rows(self) -> dict[str, list[list[Any]]]:
+        numbers = range(self.count)
+        return {"totals": [[shop, len(sales), sum(sales), shop, 7] for shop in range(3) for sales in [numbers[shop::3]]],
+                "smallest": [[0], [1], [2]],
+                "named": [[number, f"shop {number % 3} at {self.count}"] for number in numbers],
+                "even": [[number] for number in numbers[::2]],
+                "overall": [[self.count]]}
+
+    def check(self) -> None:
+        for view, rows in self.expected_rows().items():
+            self.expect_flow(lambda view=view: self.rows(view), rows)
 
 
-class S3Objects(Pipeline):
-    since = (0, 3)
-
-    def create(self):
-        self.minio = self.start_server(Minio(self.folder))
-        self.minio.call("PUT", "/shop")
-        self.create_topic("exports")
-        self.connect("s3-source", self.minio.access | PLAIN_JSON | {
-            "connector.class": "io.confluent.connect.s3.source.S3SourceConnector", "mode": "GENERIC",
-            "s3.bucket.name": "shop", "topics.dir": "exports", "topic.regex.list": "exports:.*",
-            "format.class": "CsvFormat", "s3.poll.interval.ms": 1000})
-
-    def send(self, numbers):
-        text = "".join(f"{line}\n" for line in ("number", *numbers))
-        self.minio.call("PUT", f"/shop/exports/{numbers[0]:05}.csv", body=text.encode())
-
-    def arrived(self):
-        return [int(json.loads(line)["number"]) for line in self.read("exports")]
-
-
-class MongoDbChanges(Pipeline):
-    since = (0, 4)
-
-    def create(self):
-        self.mongodb = self.start_server(MongoDb(self.folder)).initiate()
-        self.create_topic("mongo.shop.numbers")
-        self.connect("mongodb", {
-            "connector.class": "com.mongodb.kafka.connect.MongoSourceConnector", "connection.uri": self.mongodb.uri,
-            "database": "shop", "collection": "numbers", "topic.prefix": "mongo", "startup.mode": "copy_existing",
-            "key.converter": TEXT, "value.converter": TEXT})
-
-    def send(self, numbers):
-        self.mongodb.client.shop.numbers.insert_many({"number": str(number)} for number in numbers)
-
-    def arrived(self):
-        return [int(json.loads(line)["fullDocument"]["number"]) for line in self.read("mongo.shop.numbers")]
-
-
-class MqttMessages(Pipeline):
-    """The server queues messages only for the session that the released version has opened."""
-
-    since = (0, 4)
-
-    def create(self):
-        self.mosquitto = self.start_server(Mosquitto(self.folder))
-        self.create_topic("sensors")
-        self.connect("mqtt", {
-            "connector.class": "io.confluent.connect.mqtt.MqttSourceConnector", "mqtt.topics": "sensors/#",
-            "mqtt.server.uri": f"tcp://127.0.0.1:{self.mosquitto.port}", "kafka.topic": "sensors", "key.converter": TEXT,
-            "value.converter": "org.apache.kafka.connect.converters.ByteArrayConverter"})
-        self.test.until("the source has subscribed", lambda: self.mosquitto.count_in_log("Sending SUBACK to moldau-"))
-
-    def send(self, numbers):
-        self.mosquitto.publish_lines("sensors/roof", numbers)
-
-    def arrived(self):
-        return map(int, self.read("sensors"))
-
-
-class IcebergTable(Pipeline):
-    """The group is rewound each time, so only the offsets in the table prevent duplicates."""
-
-    since = (0, 4)
-
-    def create(self):
-        self.catalog = self.start_server(Catalog(self.folder))
-        self.create_topic("events")
-        self.connect("iceberg", self.catalog.access | PLAIN_JSON | {
-            "connector.class": SINK, "topics": "events", "iceberg.tables": "web.events", "key.converter": TEXT,
-            "iceberg.tables.auto-create-enabled": "true", "iceberg.control.commit.interval-ms": 200})
-
-    def send(self, numbers):
-        if numbers.start:
-            self.tool("group", "reset", "connect-iceberg", "-t", "events", "--to", "earliest", "--execute")
-        self.produce("events", (json.dumps({"number": number}) for number in numbers))
-
-    def arrived(self):
-        return [row["number"] for row in self.catalog.rows("web.events")]
-
-
-KINDS = (Files, SqlTables, PostgresChanges, MariaDbChanges, S3Objects, MongoDbChanges, MqttMessages, IcebergTable)
+KINDS = (Files, SqlTables, SqlTablesWithEdition, Views)

@@ -7,14 +7,16 @@ from testbed.acls import AUTHORIZER
 from testbed.mirror import Mirror
 from testbed.tool import Done, run
 
+from tests.upgrade.ports import PLAIN_SOURCE_PORT, STANDBY_SOURCE_PORT
 from tests.upgrade.state import State
 
 
 class Copies(State):
     since = (0, 5)
+    source_port = 0
 
     def start_source(self) -> None:
-        self.source = self.test.broker_on(self.folder / "source", {"moldau.cores": 1, **AUTHORIZER}).start()
+        self.source = self.test.single_node(self.folder / "source", self.source_port, AUTHORIZER).start()
         self.mirror_words = ("mirror", self.source.bootstrap, self.test.bootstrap)
 
     def at_source(self, *words: object, stdin: str = "") -> Done:
@@ -41,11 +43,16 @@ class Copies(State):
 class PlainMirror(Copies):
     """Each round resumes twice: from committed positions, and after a run that was killed before its commit."""
 
+    source_port = PLAIN_SOURCE_PORT
+
     def create(self) -> None:
-        self.start_source()
+        self.start()
         self.at_source("topic", "create", "clicks", "replaced", "-p", 2)
         self.send("replaced")
         self.tool(*self.mirror_words, "-t", "replaced", "--once")
+
+    def start(self) -> None:
+        self.start_source()
         self.mirror = self.new_mirror("-t", "clicks", "--commit-interval", 3_600_000)
 
     def advance(self) -> None:
@@ -58,6 +65,9 @@ class PlainMirror(Copies):
         self.expect_same_records("clicks", self.mirror)
         self.mirror.check_alive()
         self.mirror.kill()
+
+    def stop(self) -> None:
+        self.test.end(self.source)
 
     def finish(self) -> None:
         """Only the released version has stored this topic's positions. They must not apply to a new topic of its name."""
@@ -75,6 +85,9 @@ class PlainMirror(Copies):
 class Standby(Copies):
     """`--keep-offsets`. The released mirror runs while the nodes are upgraded. Then the new one replaces it."""
 
+    remembered = ("count", "promoted", "committed", "reader")
+    source_port = STANDBY_SOURCE_PORT
+
     def create(self) -> None:
         self.start_source()
         self.at_source("topic", "create", "standby", "promoted")
@@ -82,13 +95,24 @@ class Standby(Copies):
         # Only a copy that keeps offsets can begin above 0.
         self.send("standby")
         self.at_source("topic", "delete-records", "standby", "0:5")
-        self.mirror = self.new_mirror("--keep-offsets", "--commit-interval", 500, "--refresh-interval", 500).start()
-        self.program = os.environ["MOLDAU_BIN"]
+        self.start_mirror()
         self.expect_same_records("promoted", self.mirror)
         self.promote("-t", "promoted")
         self.promoted = self.read("promoted")
         self.committed = 5
         self.reader = ""
+
+    def start(self) -> None:
+        self.start_source()
+        self.start_mirror()
+
+    def start_mirror(self) -> None:
+        self.mirror = self.new_mirror("--keep-offsets", "--commit-interval", 500, "--refresh-interval", 500).start()
+        self.program = os.environ["MOLDAU_BIN"]
+
+    def stop(self) -> None:
+        self.test.end(self.mirror)
+        self.test.end(self.source)
 
     def promote(self, *words: str) -> None:
         self.tool("mirror", "promote", *self.mirror_words[1:], *words)
@@ -109,8 +133,7 @@ class Standby(Copies):
         self.promoted.append(f"own {self.count}")
         self.produce("promoted", self.promoted[-1:])
         if self.program != os.environ["MOLDAU_BIN"]:
-            self.program = os.environ["MOLDAU_BIN"]
-            self.mirror.start()
+            self.start_mirror()
 
     def copied_offsets(self) -> Any:
         done = run("--output", "json", "group", "describe", "billing", bootstrap=self.test.bootstrap)

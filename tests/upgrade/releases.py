@@ -1,9 +1,8 @@
-"""The released commits. Each is built once from git's history, and cached beside the other peers."""
+"""The released commits. The recorder and the rolling upgrade build them from git's history, beside the other peers."""
 
 import os
 import shutil
 import subprocess
-import sys
 import tempfile
 from dataclasses import dataclass
 from pathlib import Path
@@ -28,45 +27,40 @@ def run_step(*command, **options):
 
 @dataclass(frozen=True)
 class Product:
-    """The files of one version."""
+    """The programs of one version."""
 
-    program: Path
-    connectors: Path
-    libraries: Path
-    headers: Path
-    # For PYTHONPATH.
-    python: Path
+    build: Path
+    # tests/streams/word_count.cpp
+    word_count: Path
 
-    def link(self, source, output, *options):
-        """Builds a user's program. It has no run path, so LD_LIBRARY_PATH chooses its libraries."""
-        names = [f"-l{path.stem.removeprefix('lib')}" for path in sorted(self.libraries.glob("libmoldau_*.so"))]
-        run_step(COMPILER, "-std=c++23", "-w", "-I", self.headers, *options, source, "-L", self.libraries,
-                 "-Wl,--as-needed", *names, "-o", output)
-        return output
+    @property
+    def program(self) -> Path:
+        return self.build / "bin" / "moldau"
 
-    def sonames(self):
-        return {path.name for path in self.libraries.glob("libmoldau_*.so.?")}
+    @property
+    def connectors(self) -> Path:
+        return self.build / "lib" / "connectors"
 
-    def environment(self):
-        return os.environ | {"LD_LIBRARY_PATH": str(self.libraries)}
+    @property
+    def python(self) -> Path:
+        """For PYTHONPATH."""
+        return self.build / "python"
 
 
-def install_current(prefix):
-    """Installs the build that MOLDAU_BUILD names."""
-    build = Path(os.environ["MOLDAU_BUILD"])
-    run_step("cmake", "--install", build, "--prefix", prefix)
-    return Product(prefix / "bin" / "moldau", prefix / "lib" / "moldau" / "connectors",
-                   next(prefix.rglob("libmoldau_client.so")).parent, prefix / "include", build / "python")
+def current_product() -> Product:
+    return Product(Path(os.environ["MOLDAU_BUILD"]), Path(os.environ["MOLDAU_WORD_COUNT"]))
 
 
 @dataclass(frozen=True)
 class Release:
     commit: str
     version: tuple[int, int]
-    targets: tuple[str, ...]
-    options: tuple[str, ...] = ()
-    # The sources of programs that are linked against this release's libraries.
-    programs: tuple[str, ...] = ()
+    targets: tuple[str, ...] = ()
+    options: tuple[str, ...] = UNOPTIMISED_DEBUG
+
+    @property
+    def name(self) -> str:
+        return "{}.{}".format(*self.version)
 
     @property
     def source(self):
@@ -74,12 +68,7 @@ class Release:
 
     @property
     def product(self):
-        build = self.source / "build" / "release"
-        return Product(build / "bin" / "moldau", build / "lib" / "connectors", build, self.source / "include",
-                       build / "python")
-
-    def linked(self, program):
-        return self.source / "linked" / program.removesuffix(".cpp").replace("/", "_")
+        return Product(self.source / "build" / "release", self.source / "word_count")
 
     def require_commit(self):
         if subprocess.run(["git", "cat-file", "-e", f"{self.commit}^{{commit}}"], cwd=ROOT, capture_output=True).returncode:
@@ -88,6 +77,7 @@ class Release:
 
     def build(self):
         self.require_commit()
+        install.apt("clang-19", COMPILER)
         if not Path("/usr/include/date/ptz.h").exists():
             install.apt_install("libhowardhinnant-date-dev")
         # An interrupted build goes on where it stopped.
@@ -104,12 +94,14 @@ class Release:
         run_step("cmake", "--preset", "release", *self.options, **options)
         jobs = os.environ.get("MOLDAU_JOBS") or str(len(os.sched_getaffinity(0)))
         run_step("ninja", "-C", "build/release", "-j", jobs, *self.targets, **options)
-        self.link_programs()
+        if self.version >= (0, 2):
+            self.link_word_count()
 
-    def link_programs(self) -> None:
-        for program in self.programs:
-            self.linked(program).parent.mkdir(exist_ok=True)
-            self.product.link(self.source / program, self.linked(program), "-I", self.source)
+    def link_word_count(self) -> None:
+        build = self.product.build
+        libraries = [f"-l{path.stem.removeprefix('lib')}" for path in sorted(build.glob("libmoldau_*.so"))]
+        run_step(COMPILER, "-std=c++23", "-w", "-I", self.source / "include", "-I", self.source, self.source / WORD_COUNT,
+                 "-L", build, f"-Wl,-rpath,{build}", "-Wl,--as-needed", *libraries, "-o", self.product.word_count)
 
     def ensure(self):
         recipe = self.source.with_suffix(".recipe")
@@ -119,27 +111,18 @@ class Release:
         return self
 
 
-RECENT_PROGRAMS = (
-    WORD_COUNT, "docs/guide/examples/in_memory.cpp", "docs/guide/examples/transactions.cpp",
-    "docs/guide/examples/coroutines.cpp", "docs/guide/examples/share_consumer.cpp",
-    "docs/guide/streams/examples/page_views.cpp", "docs/guide/streams/examples/session_fraud.cpp")
 RELEASES = (
     Release("052bb61", (0, 1), ("moldau",), UNOPTIMISED),
-    Release("e22d06f", (0, 2), ("moldau", "connectors", *LIBRARIES), UNOPTIMISED, (WORD_COUNT,)),
-    Release("4323cc81", (0, 3), ("moldau", "connectors", *LIBRARIES), UNOPTIMISED, (WORD_COUNT,)),
-    Release("793025f8", (0, 4), ("product", "parquet"), UNOPTIMISED_DEBUG, (
-        WORD_COUNT, "docs/guide/examples/in_memory.cpp", "docs/guide/examples/transactions.cpp",
-        "docs/guide/examples/coroutines.cpp", "docs/guide/streams/examples/page_views.cpp")),
-    Release("47a3b7bb", (0, 5), ("product", "parquet", "python_binding"), UNOPTIMISED_DEBUG, RECENT_PROGRAMS),
-    Release("0ebcaebb", (0, 6), ("product", "parquet", "python_binding"), UNOPTIMISED_DEBUG, RECENT_PROGRAMS),
-    Release("8bb30d81", (0, 7), ("product", "parquet", "python_binding"), (), RECENT_PROGRAMS),
+    Release("e22d06f", (0, 2), ("moldau", "connectors", *LIBRARIES), UNOPTIMISED),
+    Release("4323cc81", (0, 3), ("moldau", "connectors", *LIBRARIES), UNOPTIMISED),
+    Release("793025f8", (0, 4), ("product", "parquet")),
+    Release("47a3b7bb", (0, 5), ("product", "parquet", "python_binding")),
+    Release("0ebcaebb", (0, 6), ("product", "parquet", "python_binding")),
+    Release("8bb30d81", (0, 7), ("product", "parquet", "python_binding")),
+    Release("ca20ddc2", (0, 8), ("product", "parquet", "python_binding", "sql_engine")),
 )
 
 
-def find(commit):
-    return next(release for release in RELEASES if release.commit == commit)
-
-
-if __name__ == "__main__":
-    for name in sys.argv[1:]:
-        find(name).ensure()
+def find(name: str) -> Release:
+    """By its number, such as 0.8, or by its commit."""
+    return next(release for release in RELEASES if name in (release.name, release.commit))

@@ -54,7 +54,7 @@ def print_restore(progress: ms.RestoreProgress) -> None:
 
 def print_state(state: str, _before: str) -> None:
     if state == "running":
-        print("started", ms.__file__, flush=True)
+        print("started", flush=True)
 
 
 if __name__ == "__main__":

@@ -5,25 +5,38 @@ from testbed.waiting import TIMEOUT_SECONDS, poll
 
 
 class State:
-    """`create` runs once, with the released version. Then `advance` and `check` alternate, under any mix of versions."""
+    """`create` runs once, with the released version. Then `advance` and `check` alternate, under any mix of versions.
+
+    A recording holds the state's folder, the cluster's data and the attributes in `remembered`. The test that opens it
+    calls `start` in place of `create`.
+    """
 
     # The first release that has this kind of state.
     since = (0, 1)
+    # The attributes that `advance` and `check` need after a restart. Their values must pass through JSON.
+    remembered: tuple[str, ...] = ("count",)
 
     def __init__(self, test):
         self.test = test
-        self.folder = test.folder / type(self).__name__
-        self.folder.mkdir()
+        self.name = type(self).__name__
+        self.folder = test.folder / self.name
+        self.folder.mkdir(exist_ok=True)
         self.count = 0
 
     def create(self):
         pass
+
+    def start(self) -> None:
+        """Prepares to go on from a recording."""
 
     def advance(self):
         """Adds to the state, in a way that depends on the earlier state."""
 
     def check(self):
         raise NotImplementedError
+
+    def stop(self) -> None:
+        """Ends the state's own processes before a recording, with `test.end`."""
 
     def finish(self) -> None:
         """Runs once after the upgrade, for checks that end the state."""
@@ -49,4 +62,4 @@ class State:
     def expect(self, fetch, wanted, details=str):
         """For results of background work: waits until `fetch` returns the wanted value."""
         found = poll(fetch, lambda found: found == wanted, TIMEOUT_SECONDS)
-        self.test.assertEqual(found, wanted, f"{type(self).__name__}\n{details()}")
+        self.test.assertEqual(found, wanted, f"{self.name}\n{details()}")

@@ -1,4 +1,4 @@
-"""A producer and a consumer group that keep working while nodes or workers are replaced."""
+"""A producer and a consumer group that keep working while nodes are replaced."""
 
 import contextlib
 import json

@@ -114,7 +114,6 @@ nav:
           - guide/kubernetes.md
           - guide/upgrading.md
           - changelog.md
-          - guide/going-back.md
       - Replace Kafka:
           - guide/migrating.md
           - internals/differences.md

@@ -179,11 +179,11 @@ class Lines(unittest.TestCase):
     def setUpClass(cls):
         cls.release, cls.soak = release.release_lines(), soak.soak_lines()
 
-    def test_the_release_has_every_part_of_the_tests_and_a_test_for_every_released_commit(self):
+    def test_the_release_has_every_part_of_the_tests_and_a_test_for_every_release(self):
         parts = re.search(r"set\(MOLDAU_TEST_PARTS ([^)]*)", (lines.ROOT / "cmake/tests.cmake").read_text())[1].split()
         self.assertCountEqual(["ci", *parts, "tsan", "storage_seeds", "other_seeds"], runner.group_by_part(self.release))
-        registered = re.search(r"foreach\(commit ([^)]*)", (lines.ROOT / "tests/upgrade/CMakeLists.txt").read_text())[1]
-        self.assertEqual(registered.split(), [one.commit for one in RELEASES])
+        registered = re.search(r"foreach\(release ([^)]*)", (lines.ROOT / "tests/upgrade/CMakeLists.txt").read_text())[1]
+        self.assertEqual(registered.split(), [one.name for one in RELEASES])
 
     def test_the_scheduled_workflow_runs_every_part_of_the_soak(self):
         matrix = re.search(r"part: \[(.*)\]", (lines.ROOT / ".github/workflows/soak.yml").read_text())[1]
