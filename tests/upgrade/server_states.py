@@ -83,7 +83,8 @@ class PostgresChanges(Changes):
         # This keeps the recording small.
         self.database.run("""
             UPDATE pg_database SET datistemplate = false; DROP DATABASE template0; DROP DATABASE template1;
-            DROP SCHEMA information_schema CASCADE; DELETE FROM pg_description; VACUUM FULL;
+            DROP SCHEMA information_schema CASCADE; DELETE FROM pg_description; DELETE FROM pg_statistic;
+            DELETE FROM pg_collation WHERE oid > 10000; VACUUM FULL;
             SELECT pg_switch_wal(); CHECKPOINT;""")
 
     def save_server(self) -> None:
