@@ -31,6 +31,7 @@ PROPERTIES: dict[tuple[int, int], Mapping[str, Any]] = {
     (0, 2): {"min.insync.replicas": 2, "metadata.log.max.record.bytes.between.snapshots": 8192},
     (0, 3): {**AUTHORIZER, "sasl.enabled.mechanisms": "SCRAM-SHA-512", "transaction.state.log.replication.factor": 3,
              "listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,SASL_PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT",
+             "moldau.schema.registry.acls.enable": "false",
              "group.consumer.session.timeout.ms": member_states.SESSION_TIMEOUT_MS,
              "group.consumer.max.session.timeout.ms": member_states.SESSION_TIMEOUT_MS},
     (0, 4): {"share.coordinator.state.topic.replication.factor": 3, "remote.log.storage.system.enable": "true",
