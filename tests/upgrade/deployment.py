@@ -24,10 +24,12 @@ from tests.upgrade.state import State
 
 CLUSTER_KINDS = (*cluster_states.KINDS, *member_states.KINDS, *mirror_states.KINDS, *tool_states.KINDS)
 FOREVER_MS = 1000 * 365 * 86_400_000
-NO_EXPIRY = {"offsets.retention.minutes": FOREVER_MS // 60_000, "log.cleaner.delete.retention.ms": FOREVER_MS}
+# Nothing expires, and the files are small: a killed node leaves its indexes at their full size.
+RECORDABLE = {"offsets.retention.minutes": FOREVER_MS // 60_000, "log.cleaner.delete.retention.ms": FOREVER_MS,
+              "log.index.size.max.bytes": 16384}
 # The nodes' properties, by the release that first had them.
 PROPERTIES: dict[tuple[int, int], Mapping[str, Any]] = {
-    (0, 1): {**NO_EXPIRY, "log.cleaner.backoff.ms": 200},
+    (0, 1): {**RECORDABLE, "log.cleaner.backoff.ms": 200},
     (0, 2): {"min.insync.replicas": 2, "metadata.log.max.record.bytes.between.snapshots": 8192},
     (0, 3): {**AUTHORIZER, "sasl.enabled.mechanisms": "SCRAM-SHA-512", "transaction.state.log.replication.factor": 3,
              "listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,SASL_PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT",
@@ -79,7 +81,7 @@ class Deployment(ClusterTest):
         return ports.first_port(self.release.version) + place
 
     def single_node(self, folder: Path, place: int, properties: Mapping[str, Any] | None = None) -> Node:
-        node = Node("moldau", folder, {"num.partitions": 1, "moldau.cores": 1, **NO_EXPIRY, **(properties or {})},
+        node = Node("moldau", folder, {"num.partitions": 1, "moldau.cores": 1, **RECORDABLE, **(properties or {})},
                     (self.port(place), self.port(place + 1)))
         self.addCleanup(node.kill)
         return node

@@ -8,7 +8,7 @@ from testbed.ports import free_port
 from testbed.worker import Worker
 
 from tests.upgrade import server_states
-from tests.upgrade.deployment import NO_EXPIRY
+from tests.upgrade.deployment import RECORDABLE
 from tests.upgrade.releases import Product, Release
 
 
@@ -19,7 +19,7 @@ class ServerDeployment(FaultTest):
         """Starts nothing yet."""
         self.release = release
         self.enterContext(mock.patch.dict(os.environ, MOLDAU_BIN=str(product.program)))
-        self.node = self.broker_on(self.folder / "node", {"moldau.cores": 1, **NO_EXPIRY})
+        self.node = self.broker_on(self.folder / "node", {"moldau.cores": 1, **RECORDABLE})
         self.bootstrap = self.node.bootstrap
         self.worker = Worker("moldau", self.folder / "worker", self.bootstrap, free_port(), "", {
             "plugin.path": product.connectors, "offset.storage.file.filename": self.folder / "worker" / "offsets"})

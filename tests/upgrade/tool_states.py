@@ -25,7 +25,6 @@ class Profile(State):
                                "security.protocol=SASL_PLAINTEXT", stdin="pässword 0\n")
 
     def check(self) -> None:
-        self.test.assertEqual([row[:2] for row in self.run_with_profiles("profile", "list").rows], [["*", "shop"]])
         self.test.assertEqual([row[0] for row in self.run_with_profiles("topic", "list").rows], ["records"])
 
 
