@@ -157,7 +157,8 @@ def check_machine(lines: list[Line]) -> None:
             if need == "rapidjson" and not RAPIDJSON.is_dir():
                 raise SystemExit(f"dev: {line.name} needs Debian's package rapidjson-dev; or name other parts")
             if need == "history":
-                RELEASES[-1].require_commit()
+                for release in RELEASES:
+                    release.require_commit()
             if need not in ("root", "rapidjson", "history") and not shutil.which(need):
                 raise SystemExit(f"dev: {line.name} needs the program {need} on the PATH; or name other parts")
 

@@ -2,6 +2,7 @@
 
 import fnmatch
 import json
+import os
 import shutil
 import tarfile
 from collections.abc import Iterable, Mapping
@@ -14,7 +15,7 @@ from testbed import ROOT
 from tests.upgrade.releases import Release
 from tests.upgrade.state import State
 
-RECORDINGS = Path(__file__).with_name("recordings")
+RECORDINGS = Path(os.environ.get("MOLDAU_RECORDINGS") or Path(__file__).with_name("recordings"))
 NOTES = "notes.json"
 # The processes' output, and the configurations that a test writes anew.
 LEFT_OUT = ("log", "moldau.log", "moldau-*.log", "mirror.log", "LOG", "LOG.old.*", "moldau.properties", "worker-*.properties")

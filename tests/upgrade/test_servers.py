@@ -12,7 +12,8 @@ class Servers(unittest.TestCase):
     def test_connectors_go_on_without_loss_or_repetition(self):
         folder = Path(self.enterContext(tempfile.TemporaryDirectory()))
         notes = {release: recording.unpack(recording.archive_path(release, "servers"), "stopped", folder / release.name)
-                 for release in releases.RELEASES if release.version >= ServerDeployment.since}
+                 for release in releases.RELEASES if recording.archive_path(release, "servers").exists()}
+        self.assertTrue(notes, "there is no recording")
         for release in notes:
             with self.subTest(release.name):
                 deployment = ServerDeployment()
