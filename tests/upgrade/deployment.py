@@ -24,13 +24,15 @@ from tests.upgrade.state import State
 
 CLUSTER_KINDS = (*cluster_states.KINDS, *member_states.KINDS, *mirror_states.KINDS, *tool_states.KINDS)
 FOREVER_MS = 1000 * 365 * 86_400_000
+# The metadata log gets a snapshot after so many bytes.
+SNAPSHOT_BYTES = 8192
 # Nothing expires, and the files are small: a killed node leaves its indexes at their full size.
 RECORDABLE = {"offsets.retention.minutes": FOREVER_MS // 60_000, "log.cleaner.delete.retention.ms": FOREVER_MS,
               "log.index.size.max.bytes": 16384}
 # The nodes' properties, by the release that first had them.
 PROPERTIES: dict[tuple[int, int], Mapping[str, Any]] = {
     (0, 1): {**RECORDABLE, "log.cleaner.backoff.ms": 200},
-    (0, 2): {"min.insync.replicas": 2, "metadata.log.max.record.bytes.between.snapshots": 8192},
+    (0, 2): {"min.insync.replicas": 2, "metadata.log.max.record.bytes.between.snapshots": SNAPSHOT_BYTES},
     (0, 3): {**AUTHORIZER, "sasl.enabled.mechanisms": "SCRAM-SHA-512", "transaction.state.log.replication.factor": 3,
              "listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,SASL_PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT",
              "moldau.schema.registry.acls.enable": "false",

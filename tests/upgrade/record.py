@@ -15,7 +15,7 @@ from confluent_kafka.admin import AlterConfigOpType, ConfigEntry, ConfigResource
 
 from tests.upgrade import contents, recording, releases
 from tests.upgrade.cluster_states import Journal
-from tests.upgrade.deployment import FOREVER_MS, Deployment
+from tests.upgrade.deployment import FOREVER_MS, SNAPSHOT_BYTES, Deployment
 from tests.upgrade.server_deployment import ServerDeployment
 
 # What replaces a topic's own setting, such as the retention of a window's changelog.
@@ -37,12 +37,15 @@ class ClusterRecorder(Deployment):
 
     def record(self, release: releases.Release, moments: Path) -> None:
         self.configure(release, release.product)
+        # With a secured listener, releases 0.6 to 0.8 can't restart from a snapshot of the metadata.
+        self.set_snapshot_bytes(None)
         self.start_cluster()
         self.create_states()
         for _ in range(2):
             self.exercise_programs()
         self.save(moments / "stopped")
 
+        self.set_snapshot_bytes(SNAPSHOT_BYTES)
         self.start_cluster()
         for state in self.states:
             state.start()
@@ -52,6 +55,11 @@ class ClusterRecorder(Deployment):
             self.kill_worker_after_its_commits()
         self.exercise(self.programs)
         self.save(moments / "killed")
+
+    def set_snapshot_bytes(self, size_bytes: int | None) -> None:
+        for node in self.cluster:
+            node.properties["metadata.log.max.record.bytes.between.snapshots"] = size_bytes
+            node.write_config()
 
     def source_offsets(self) -> dict[bytes, bytes]:
         partitions = [TopicPartition("connect-offset", number, OFFSET_BEGINNING) for number in range(2)]
