@@ -5,6 +5,7 @@ The worker runs in the deployment's folder, and the configurations have relative
 
 import contextlib
 import json
+import shutil
 import sqlite3
 from collections.abc import Iterable, Mapping
 from typing import Any
@@ -165,6 +166,12 @@ class Views(Pipeline):
     def check(self) -> None:
         for view, rows in self.expected_rows().items():
             self.expect_flow(lambda view=view: self.rows(view), rows)
+
+    def finish(self) -> None:
+        """Without their folder, the views go on from their state topics."""
+        shutil.rmtree(self.test.worker.properties["moldau.views.dir"])
+        self.test.exercise_pipelines()
+        self.test.end(self.test.worker)
 
 
 KINDS = (Files, SqlTables, SqlTablesWithEdition, Views)

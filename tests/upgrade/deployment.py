@@ -2,7 +2,6 @@
 
 import contextlib
 import os
-import shutil
 from collections.abc import Iterable, Mapping, Sequence
 from pathlib import Path
 from typing import Any
@@ -182,11 +181,6 @@ class Deployment(ClusterTest):
         """Runs the states' last checks. Then it stops the nodes, and verifies their files."""
         for state in self.states:
             state.finish()
-        if views := self.worker.properties.get("moldau.views.dir"):
-            # The views go on from their state topics.
-            shutil.rmtree(views)
-            self.exercise_pipelines()
-            self.end(self.worker)
         for node in self.cluster:
             self.end(node)
             self.tool(node, "log", "verify", node.data)

@@ -38,7 +38,7 @@ def save_moment(folder: Path, target: Path, states: Iterable[State], **notes: An
 
 
 def remove_owner(member: tarfile.TarInfo) -> tarfile.TarInfo:
-    return member.replace(uid=0, gid=0, uname="", gname="", mtime=int(member.mtime))
+    return member.replace(uid=0, gid=0, uname="", gname="", mtime=int(member.mtime), deep=False)
 
 
 def pack(moments: Path, archive: Path) -> None:
