@@ -98,8 +98,8 @@ PARTS = {
     "kafka_suite": Goal(1000, "src/server/broker src/server/coord src/server/metadata src/server/raft "
                               "src/server/replica src/core/security src/server/storage tests/interop"),
     "packaging": Goal(600, "apps cmake examples include packaging tools README.md"),
-    # With the build of the last release.
-    "upgrade": Goal(1500, "connectors include python schemas src/admin/backup src/connect src/server/coord "
+    # With the builds of the released commits.
+    "upgrade": Goal(3500, "connectors include python schemas src/admin/backup src/connect src/server/coord "
                           "src/admin/copy src/server/metadata src/admin/mirror src/server/raft src/server/registry "
                           "src/server/storage src/streams src/server/tiering"),
 }

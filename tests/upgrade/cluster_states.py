@@ -190,7 +190,8 @@ class Schemas(State):
         self.tool("schema", "register", subject, file, "--schema-registry", self.test.registries[0])
         answer = call(self.test.registries[0], "GET", f"/subjects/{subject}/versions/{self.count}").json
         self.test.assertEqual(answer["id"], len(self.served) + 1)
-        self.served.append({name: answer[name] for name in ("subject", "version", "id", "schema", "guid") if name in answer})
+        self.served.append({name: answer[name] for name in ("subject", "version", "id", "schema", "guid")
+                            if name in answer})
 
     def advance(self):
         self.count += 1
@@ -210,7 +211,8 @@ class Schemas(State):
                     return {name: answer.get(name) for name in served}
 
                 self.expect(fetch, served)
-                self.test.assertEqual(call(registry, "GET", f"/schemas/ids/{served['id']}").json["schema"], served["schema"])
+                by_id = call(registry, "GET", f"/schemas/ids/{served['id']}").json
+                self.test.assertEqual(by_id["schema"], served["schema"])
 
 
 class Queue(State):
@@ -246,7 +248,8 @@ class DeadLetters(State):
         self.tool("config", "set", "group", "rejecting", "share.auto.offset.reset=earliest",
                   "errors.deadletterqueue.topic.name=dlq.failing", "errors.deadletterqueue.copy.record.enable=true")
         self.produce("failing", range(self.LETTERS))
-        settings = {"bootstrap.servers": self.test.bootstrap, "group.id": "rejecting", "share.acknowledgement.mode": "explicit"}
+        settings = {"bootstrap.servers": self.test.bootstrap, "group.id": "rejecting",
+                    "share.acknowledgement.mode": "explicit"}
         with contextlib.closing(ShareConsumer(settings)) as worker:
             worker.subscribe(["failing"])
 

@@ -4,7 +4,8 @@ import contextlib
 import hashlib
 from typing import Any
 
-from confluent_kafka import OFFSET_BEGINNING, Consumer, ConsumerGroupTopicPartitions, KafkaError, TopicCollection, TopicPartition
+from confluent_kafka import (OFFSET_BEGINNING, Consumer, ConsumerGroupTopicPartitions, KafkaError, TopicCollection,
+                             TopicPartition)
 from confluent_kafka.admin import AdminClient, ConfigResource, ConfigSource
 from testbed.waiting import TIMEOUT_SECONDS, wait_until
 

@@ -89,7 +89,8 @@ class Deployment(ClusterTest):
 
     def configure_cluster(self) -> None:
         version = self.release.version
-        properties = {name: value for since, added in PROPERTIES.items() if since <= version for name, value in added.items()}
+        properties = {name: value for since, added in PROPERTIES.items() if since <= version
+                      for name, value in added.items()}
         if version >= (0, 4):
             (self.folder / "store").mkdir(exist_ok=True)
             properties["moldau.tiering.url"] = self.folder / "store"

@@ -38,12 +38,14 @@ class ClassicMember(Member):
 
     def create(self) -> None:
         joined = self.ask_coordinator("JoinGroup", 3, session_timeout_ms=SESSION_TIMEOUT_MS, rebalance_timeout_ms=60_000,
-                                      protocol_type="consumer", protocols=[{"name": "range", "metadata": self.SUBSCRIPTION}])
+                                      protocol_type="consumer",
+                                      protocols=[{"name": "range", "metadata": self.SUBSCRIPTION}])
         self.member_id, self.epoch = joined["member_id"], joined["generation_id"]
         self.sync([{"member_id": self.member_id, "assignment": self.ASSIGNMENT}])
 
     def sync(self, assignments: list[dict[str, Any]]) -> dict[str, Any]:
-        return self.ask_coordinator("SyncGroup", 3, member_id=self.member_id, generation_id=self.epoch, assignments=assignments)
+        return self.ask_coordinator("SyncGroup", 3, member_id=self.member_id, generation_id=self.epoch,
+                                    assignments=assignments)
 
     def check(self) -> None:
         self.ask_coordinator("Heartbeat", 3, member_id=self.member_id, generation_id=self.epoch)

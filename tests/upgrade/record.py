@@ -28,8 +28,8 @@ def remove_expiry(bootstrap: str) -> None:
         changes = [ConfigEntry(name, value, incremental_operation=AlterConfigOpType.SET)
                    for name, value in LASTING_SETTINGS.items() if settings.get(name, value) != value]
         if changes:
-            future, = admin.incremental_alter_configs([ConfigResource("topic", topic, incremental_configs=changes)]).values()
-            future.result()
+            resource = ConfigResource("topic", topic, incremental_configs=changes)
+            admin.incremental_alter_configs([resource])[resource].result()
 
 
 class ClusterRecorder(Deployment):

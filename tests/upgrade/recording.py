@@ -18,7 +18,8 @@ from tests.upgrade.state import State
 RECORDINGS = Path(os.environ.get("MOLDAU_RECORDINGS") or Path(__file__).with_name("recordings"))
 NOTES = "notes.json"
 # The processes' output, and the configurations that a test writes anew.
-LEFT_OUT = ("log", "moldau.log", "moldau-*.log", "mirror.log", "LOG", "LOG.old.*", "moldau.properties", "worker-*.properties")
+LEFT_OUT = ("log", "moldau.log", "moldau-*.log", "mirror.log", "LOG", "LOG.old.*", "moldau.properties",
+            "worker-*.properties")
 # The replicas and the moments repeat each other, far apart in the archive.
 COMPRESSION = {CompressionParameter.compression_level: 16, CompressionParameter.window_log: 27,
                CompressionParameter.enable_long_distance_matching: 1}

@@ -187,7 +187,8 @@ class S3Sink(Objects):
 
     def arrived(self) -> Iterable[int]:
         objects = shared_minio().objects(BUCKET, f"{self.prefix}/archived/partition=0/")
-        return [json.loads(line)["number"] for key, text in objects.items() if "/archived+" in key for line in text.splitlines()]
+        return [json.loads(line)["number"] for key, text in objects.items() if "/archived+" in key
+                for line in text.splitlines()]
 
 
 class IcebergTable(Objects):
@@ -393,14 +394,16 @@ class SearchIndexes(ServerPipeline):
             self.rewind(f"search-{index}", "searched")
 
     def send(self, numbers: range) -> None:
-        self.produce("searched", (f"k{number % self.KEYS}|" + json.dumps({"number": number}) for number in numbers), "-K", "|")
+        self.produce("searched", (f"k{number % self.KEYS}|" + json.dumps({"number": number}) for number in numbers),
+                     "-K", "|")
 
     def arrived(self) -> Iterable[int]:
         return [one["_source"]["number"] for one in self.documents("records")]
 
     def check(self) -> None:
         super().check()
-        self.expect_flow(lambda: {one["_id"]: (one["_source"]["number"], one["_version"]) for one in self.documents("keys")},
+        self.expect_flow(lambda: {one["_id"]: (one["_source"]["number"], one["_version"])
+                                  for one in self.documents("keys")},
                          {f"k{number % self.KEYS}": (number, number) for number in range(self.count)})
 
 

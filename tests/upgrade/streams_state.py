@@ -126,7 +126,8 @@ class PythonTotals(Program):
                                      for town, place in places.items()), "-K", "|")
 
     def command(self) -> Sequence[object]:
-        return [sys.executable, "-B", Path(__file__).with_name("shop_totals.py"), self.test.bootstrap, self.folder / "state"]
+        return [sys.executable, "-B", Path(__file__).with_name("shop_totals.py"), self.test.bootstrap,
+                self.folder / "state"]
 
     def expected_results(self) -> list[str]:
         results, amounts = [], self.amounts()
