@@ -1,5 +1,6 @@
 """The state that a builder shares with its streams and tables."""
 
+import annotationlib
 import inspect
 from collections.abc import Callable
 from typing import Any, NamedTuple
@@ -30,7 +31,8 @@ def count_parameters(function: Function, least: int, most: int, *, is_awaited: b
     if (is_async and not is_awaited) or inspect.isasyncgenfunction(function):
         raise TypeError(f"{function!r} is async, and this step can't await it: use map_async")
     try:
-        signature = inspect.signature(function)
+        # An annotation may name what only type checkers know, so it stays text.
+        signature = inspect.signature(function, annotation_format=annotationlib.Format.STRING)
     except ValueError:
         # Some built-in functions have none.
         return least
