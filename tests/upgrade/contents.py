@@ -1,13 +1,16 @@
-"""What a cluster holds, as librdkafka sees it: topics, their settings and records, and the groups' commits."""
+"""What a cluster holds: topics, their settings and records, and the groups' commits."""
 
 import contextlib
 import hashlib
 from typing import Any
 
-from confluent_kafka import (OFFSET_BEGINNING, Consumer, ConsumerGroupTopicPartitions, KafkaError, TopicCollection,
-                             TopicPartition)
+from confluent_kafka import OFFSET_BEGINNING, Consumer, KafkaError, TopicCollection, TopicPartition
 from confluent_kafka.admin import AdminClient, ConfigResource, ConfigSource
-from testbed.waiting import TIMEOUT_SECONDS, wait_until
+from testbed.raw_client import RawClient
+from testbed.waiting import TIMEOUT_SECONDS, poll, wait_until
+
+# COORDINATOR_LOAD_IN_PROGRESS, COORDINATOR_NOT_AVAILABLE and NOT_COORDINATOR.
+COORDINATOR_ERRORS = (14, 15, 16)
 
 
 def admin_client(bootstrap: str) -> AdminClient:
@@ -34,9 +37,27 @@ def describe_topics(admin: AdminClient) -> dict[str, Any]:
             for topic in topics}
 
 
-def committed_offsets(admin: AdminClient, group: str) -> dict[str, list[Any]]:
-    found = admin.list_consumer_group_offsets([ConsumerGroupTopicPartitions(group)])[group].result()
-    return {f"{one.topic}/{one.partition}": [one.offset, one.metadata] for one in found.topic_partitions}
+def ask_coordinator(port: int, group: str, api: str, version: int, request: dict[str, Any]) -> dict[str, Any]:
+    """Asks the broker on `port` for the group's coordinator, and retries until that is ready."""
+    def ask() -> dict[str, Any]:
+        with RawClient(port) as client:
+            found = client.call("FindCoordinator", 3, {"key": group})
+        if found["error_code"] != 0:
+            return found
+        with RawClient(found["port"]) as client:
+            return client.call(api, version, {"group_id": group, **request})
+
+    response = poll(ask, lambda response: response["error_code"] not in COORDINATOR_ERRORS, TIMEOUT_SECONDS)
+    assert response["error_code"] == 0, f"{api} of {group}: {response}"
+    return response
+
+
+def committed_offsets(bootstrap: str, group: str) -> dict[str, list[Any]]:
+    """confluent-kafka's own call may return other bytes as a commit's metadata."""
+    port = int(bootstrap.rpartition(":")[2])
+    return {f"{topic['name']}/{one['partition_index']}": [one["committed_offset"], one["metadata"]]
+            for topic in ask_coordinator(port, group, "OffsetFetch", 5, {"topics": None})["topics"]
+            for one in topic["partitions"]}
 
 
 def read_records(bootstrap: str, partitions: list[TopicPartition]) -> dict[tuple[str, int], list[Any]]:
@@ -82,5 +103,5 @@ def describe_contents(bootstrap: str) -> dict[str, Any]:
         summaries[f"{topic}/{number}"] = summarize_records(records, is_compacted)
     listed = admin.list_consumer_groups().result()
     assert not listed.errors, listed.errors
-    commits = {group.group_id: committed_offsets(admin, group.group_id) for group in listed.valid}
+    commits = {group.group_id: committed_offsets(bootstrap, group.group_id) for group in listed.valid}
     return {"topics": topics, "partitions": summaries, "commits": {group: one for group, one in commits.items() if one}}

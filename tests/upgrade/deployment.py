@@ -169,14 +169,14 @@ class Deployment(ClusterTest):
 
     def wait_for_commits(self, group: str) -> None:
         """Until the group has committed the end of each partition that it has begun to read."""
-        admin = contents.admin_client(self.bootstrap)
         with contextlib.closing(Consumer({"bootstrap.servers": self.bootstrap, "group.id": group})) as consumer:
             def end_offset(name: str) -> int:
                 topic, number = name.split("/")
                 return consumer.get_watermark_offsets(TopicPartition(topic, int(number)), TIMEOUT_SECONDS)[1]
 
             self.until(f"{group} has committed", lambda: all(
-                offset == end_offset(name) for name, (offset, _) in contents.committed_offsets(admin, group).items()))
+                offset == end_offset(name)
+                for name, (offset, _) in contents.committed_offsets(self.bootstrap, group).items()))
 
     def finish_states(self) -> None:
         """Runs the states' last checks. Then it stops the nodes, and verifies their files."""

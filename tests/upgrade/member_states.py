@@ -4,12 +4,10 @@ import struct
 from typing import Any
 
 from testbed.raw_client import RawClient
-from testbed.waiting import TIMEOUT_SECONDS, poll
 
+from tests.upgrade import contents
 from tests.upgrade.state import State
 
-# COORDINATOR_LOAD_IN_PROGRESS, COORDINATOR_NOT_AVAILABLE and NOT_COORDINATOR.
-RETRIABLE_ERRORS = (14, 15, 16)
 SESSION_TIMEOUT_MS = 1_800_000
 TOPIC = "records"
 
@@ -18,17 +16,7 @@ class Member(State):
     remembered = ("member_id", "epoch")
 
     def ask_coordinator(self, api: str, version: int, **request: Any) -> dict[str, Any]:
-        def ask() -> dict[str, Any]:
-            with RawClient(self.test.cluster[0].port) as client:
-                found = client.call("FindCoordinator", 3, {"key": self.name})
-            if found["error_code"] != 0:
-                return found
-            with RawClient(found["port"]) as client:
-                return client.call(api, version, {"group_id": self.name, **request})
-
-        response = poll(ask, lambda response: response["error_code"] not in RETRIABLE_ERRORS, TIMEOUT_SECONDS)
-        self.test.assertEqual(response["error_code"], 0, f"{api}: {response}")
-        return response
+        return contents.ask_coordinator(self.test.cluster[0].port, self.name, api, version, request)
 
 
 class ClassicMember(Member):
