@@ -137,7 +137,7 @@ def parse_arguments(program: str, description: str | None, lines: list[Line]) ->
                          "and ./dev help says how ./dev release and ./dev soak differ")
     chosen = [line for line in lines if not options.parts or {line.name, line.part}.intersection(options.parts)]
     if options.since is not None:
-        released = {"{}.{}".format(*release.version): release.commit for release in RELEASES}
+        released = {release.name: release.commit for release in RELEASES}
         changed = sources.changed_files(ROOT, released.get(options.since, options.since))
         if changed is None:
             parser.error(f"--since '{options.since}' is no release or commit that this checkout knows")
