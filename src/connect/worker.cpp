@@ -209,13 +209,13 @@ result<void> worker::open_listener(std::string_view property, std::string_view a
 
 bool worker::is_local_by_default() const {
   const std::string_view advertised = detail::trim(in_.config.text("rest.advertised.host.name"));
-  return !in_.config.all().contains("listeners") && !in_.is_in_image && !security_->authenticates("listeners", false) &&
+  return !in_.config.is_given("listeners") && !in_.is_in_image && !security_->authenticates("listeners", false) &&
          (advertised.empty() || advertised == "localhost" || advertised == "127.0.0.1");
 }
 
 result<std::string> worker::listen() {
   std::vector<std::string> listeners = in_.config.list("listeners");
-  if (!in_.config.all().contains("listeners") && !is_local_by_default()) listeners = {"http://:8083"};
+  if (!in_.config.is_given("listeners") && !is_local_by_default()) listeners = {"http://:8083"};
   if (listeners.empty()) return fail(errc::invalid_argument, "listeners: there has to be one");
   // As in Kafka Connect: http if there is such a listener, unless https is asked for.
   const std::string_view scheme = detail::trim(in_.config.text("rest.advertised.listener"));

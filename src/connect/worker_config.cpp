@@ -60,12 +60,12 @@ void add_common(config_definition& to) {
                 .type = config_type::class_name,
                 .default_value = "org.apache.kafka.connect.storage.SimpleHeaderConverter",
                 .doc = "The header converter of connectors that name none; its settings follow this prefix"});
-  to.push_back({.name = "listeners",
-                .type = config_type::list,
-                .default_value = "http://localhost:8083",
-                .doc = "The http:// or https:// addresses of the REST API; an empty host is every address. The default "
-                       "is http://:8083 "
-                       "with a login, with another rest.advertised.host.name, and in the container image"});
+  to.push_back(
+      {.name = "listeners",
+       .type = config_type::list,
+       .default_value = "http://localhost:8083",
+       .doc = "The http:// or https:// addresses of the REST API; an empty host is every address. The default "
+              "is http://:8083 with a login, with another rest.advertised.host.name, and in the container image"});
   to.push_back({.name = "admin.listeners",
                 .type = config_type::list,
                 .doc = "Addresses that serve /admin instead of the other listeners; an empty list disables it"});

@@ -17,8 +17,9 @@ namespace {
 
 namespace fs = std::filesystem;
 
-constexpr mode_t object_file_mode = 0666;
-constexpr mode_t object_folder_mode = 0777;
+/// Objects hold records, so users outside the owner's group get no rights.
+constexpr mode_t object_file_mode = 0660;
+constexpr mode_t object_folder_mode = 0770;
 /// Another thread may remove an empty folder just before a file is created in it.
 constexpr int create_attempts = 5;
 /// Small enough to stay in the processor's cache.
@@ -55,7 +56,8 @@ class folder final : public client {
 
   result<response> send(const request& what) override {
     std::error_code failed;
-    if (creates_ && what.what == operation::put) fs::create_directories(root_, failed);
+    if (creates_ && what.what == operation::put && fs::create_directories(root_, failed))
+      fs::permissions(root_, fs::perms::others_all, fs::perm_options::remove, failed);
     if (!fs::is_directory(root_, failed)) {
       if (creates_ && what.what == operation::list) return response{};
       return fail(errc::io_error, "the folder " + root_.string() + " doesn't exist, or can't be read");

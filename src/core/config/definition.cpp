@@ -161,6 +161,8 @@ const definition* find_topic_definition(std::string_view name) {
                                                      .doc = "For tests: overrides segment.bytes, also below 1 MiB."};
   if (name == internal_segment_bytes.name) return &internal_segment_bytes;
   if (const definition* found = find(topic_definitions(), name)) return found;
+  // A topic can override this property of the brokers under the same name.
+  if (name == "moldau.log.keep.old.records") return find_broker_definition(name);
   const auto unlisted = schema_validation_definitions();
   const auto found = std::ranges::find(unlisted, name, &definition::name);
   return found == unlisted.end() ? nullptr : &*found;

@@ -108,7 +108,9 @@ topic_config effective_topic_config(const broker_config& broker, const settings&
   out.preallocate = in.boolean("preallocate");
   out.retention_bytes = in.int64("retention.bytes");
   out.retention_ms = in.int64("retention.ms");
-  out.keeps_old_records = broker.boolean(keep_old_records_property) && !overrides.contains("retention.ms");
+  out.keeps_old_records = overrides.contains(keep_old_records_property)
+                              ? in.boolean(keep_old_records_property)
+                              : broker.boolean(keep_old_records_property) && !overrides.contains("retention.ms");
   const bool has_internal_size = std::holds_alternative<std::int64_t>(in.get("internal.segment.bytes"));
   out.segment_bytes = in.int32(has_internal_size ? "internal.segment.bytes" : "segment.bytes");
   out.segment_index_bytes = in.int32("segment.index.bytes");
@@ -155,6 +157,14 @@ std::vector<described_config> describe_topic(const broker_config& broker, const 
   std::vector<described_config> out;
   std::vector<const definition*> listed(topic_definitions().begin(), topic_definitions().end());
   if (overrides.contains("internal.segment.bytes")) listed.push_back(find_topic_definition("internal.segment.bytes"));
+  // Its default is true, so it is listed only where it applies or is set. Writers of old records look for it.
+  if (const topic_config topic = effective_topic_config(broker, overrides);
+      overrides.contains(keep_old_records_property) ||
+      (topic.keeps_old_records && topic.cleanup_delete && topic.retention_ms >= 0)) {
+    const auto next =
+        std::ranges::find_if(listed, [](const auto* one) { return one->name > keep_old_records_property; });
+    listed.insert(next, find_topic_definition(keep_old_records_property));
+  }
   for (const definition& def : schema_validation_definitions()) {
     if (overrides.contains(def.name)) listed.push_back(&def);
   }
@@ -176,16 +186,6 @@ std::vector<described_config> describe_topic(const broker_config& broker, const 
     }
     if (!entry.synonyms.empty()) entry.source = entry.synonyms.front().source;
     out.push_back(std::move(entry));
-  }
-  if (const topic_config topic = effective_topic_config(broker, overrides);
-      topic.keeps_old_records && topic.cleanup_delete && topic.retention_ms >= 0) {
-    const auto next = std::ranges::find_if(out, [](const auto& one) { return one.name > keep_old_records_property; });
-    out.insert(next, {.name = std::string(keep_old_records_property),
-                      .value = "true",
-                      .read_only = true,
-                      .type = static_cast<std::int8_t>(value_type::boolean),
-                      .doc = "Records that arrive already expired stay for retention.ms.",
-                      .synonyms = {}});
   }
   for (const auto& [name, text] : overrides) {
     if (find_topic_definition(name) != nullptr) continue;

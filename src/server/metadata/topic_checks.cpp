@@ -48,8 +48,7 @@ std::vector<std::string> topic_default_features(const config::broker_config& fil
     out.push_back(fmt::format("{}{}={}", topic_default_prefix, setting.name, *value));
   };
   for (const config::described_config& one : config::describe_topic(file, {})) {
-    // The description also has a read-only entry that is no setting of a topic.
-    if (const auto* setting = config::find_topic_definition(one.name)) add(*setting, one.value);
+    add(*config::find_topic_definition(one.name), one.value);
   }
   add(*config::find_broker_definition(config::registry_topic_property), file.string(config::registry_topic_property));
   return out;

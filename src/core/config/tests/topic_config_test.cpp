@@ -55,6 +55,9 @@ TEST(TopicConfig, KeepsOldRecordsUnlessTheTopicHasItsOwnRetention) {
   EXPECT_TRUE(keeps(broker({{"log.retention.hours", "168"}}), {})) << "Kafka's stock file has this line";
   EXPECT_FALSE(keeps(broker(), {{"retention.ms", "86400000"}}));
   EXPECT_FALSE(keeps(broker({{"moldau.log.keep.old.records", "false"}}), {}));
+  const settings own{{"retention.ms", "86400000"}, {"moldau.log.keep.old.records", "true"}};
+  EXPECT_TRUE(validate_topic_config(broker(), own)) << "programs create topics with every setting of another topic";
+  EXPECT_TRUE(keeps(broker(), own));
 }
 
 TEST(TopicConfig, OpensALogWhoseSettingsItCannotRead) {
