@@ -64,6 +64,15 @@ class Case(unittest.TestCase):
         return [record.value for record in self.driver.take(topic)]
 
 
+class Annotations(Case):
+    def test_a_step_may_be_annotated_with_a_name_that_only_type_checkers_know(self):
+        def double(value: OnlyForCheckers) -> OnlyForCheckers:  # noqa: F821
+            return value * 2
+
+        self.stream.map_values(double).to("out")
+        self.assertEqual(self.results([21]), [42])
+
+
 class Batches(Case):
     def test_a_batch_leaves_by_size_or_by_time_and_survives_a_restart(self):
         calls = []
