@@ -20,7 +20,7 @@ TEST(Definitions, AreAsManyAsKafkaHasAndMoldauAdds) {
   for (const definition* def : broker_definitions()) {
     if (def->name.starts_with("moldau.") || def->name == "log.flush.ack") ++own;
   }
-  EXPECT_EQ(own, 77U);
+  EXPECT_EQ(own, 78U);
   // Kafka defines super.users and allow.everyone.if.no.acl.found in its authorizer, not among its 340.
   // It hides the share coordinator's prune interval, and 4.4 adds those of dead letters.
   EXPECT_EQ(broker_definitions().size() - own, 345U);

@@ -672,16 +672,15 @@ TEST_F(QueueDefaultsTest, TakesADeadWorkersJobsBackAtOnce) {
 }
 
 TEST_F(QueueDefaultsTest, RemovesADisconnectedMemberUnlessItSendsItsNextHeartbeat) {
-  for (const std::string_view id : {"dead", "reconnected"}) {
-    auto connection = on_client(testing::test_client::connect(client_.core(), {"broker", 9092})).value();
-    protocol::share_group_heartbeat_request request{.group_id = group_, .member_id = id, .member_epoch = 0};
-    request.subscribed_topic_names = {{subscribed_}};
-    ASSERT_EQ(
-        on_client(connection.call<protocol::share_group_heartbeat_response>(request, 1)).value().message.error_code,
-        errc::none);
-  }
-  world_.run_for(5s);
-  EXPECT_EQ(heartbeat("reconnected", 0, 3s), errc::none);
+  // Each of these heartbeats has a connection of its own, which then closes.
+  ASSERT_EQ(heartbeat("dead", 0, 0s), errc::none);
+  ASSERT_EQ(heartbeat("reconnected", 0, 5s), errc::none);
+  auto lasting = on_client(testing::test_client::connect(client_.core(), {"broker", 9092})).value();
+  protocol::share_group_heartbeat_request request{.group_id = group_, .member_id = "reconnected", .member_epoch = 0};
+  request.subscribed_topic_names = {{subscribed_}};
+  ASSERT_EQ(on_client(lasting.call<protocol::share_group_heartbeat_response>(request, 1)).value().message.error_code,
+            errc::none);
+  world_.run_for(3s);
   EXPECT_EQ(heartbeat("dead", -1), errc::unknown_member_id);
   world_.run_for(30s);
   EXPECT_EQ(heartbeat("reconnected", -1), errc::none);

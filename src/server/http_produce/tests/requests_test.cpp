@@ -157,6 +157,8 @@ TEST(RestRequests, V3FailsOnlyTheWrongRecordAndSaysSoInTheStatus) {
 TEST(RestResponses, AShipperIsToldToRetryOnlyIfThatMayHelp) {
   parsed_request done = *parse_lines_request(post("text/plain", "a\nb\nc"));
   done.records[0].failure = refusal{error_code::too_large, "long"};
+  EXPECT_EQ(produce_response(done, "c").status, 413) << "the record is stored nowhere";
+  done.records[0].is_dead_letter = true;
   EXPECT_EQ(produce_response(done, "c").status, 200);
   done.records[1].failure = refusal{error_code::retriable, "late"};
   EXPECT_EQ(produce_response(done, "c").status, 500);

@@ -367,7 +367,8 @@ TEST_F(ControllerBrokers, WaitsInAControlledShutdownUntilTheOthersKnowTheNewLead
   EXPECT_FALSE(first.response.should_shut_down);
   const std::int64_t moved = first.first_offset.value() + static_cast<std::int64_t>(first.records.size()) - 1;
   for (std::int32_t p = 0; p < 4; ++p) EXPECT_EQ(partition_of("t", p).leader, broker_id(2));
-  EXPECT_EQ(create({asked_topic("u", 1, 2)}).topics.front().error_code, errc::invalid_replication_factor);
+  EXPECT_EQ(create({asked_topic("u", 1, 2)}).topics.front().error_code, errc::none);
+  EXPECT_EQ(partition_of("u", 0).leader, broker_id(2)) << "a broker that is stopping gets a replica, but no lead";
   beat(2, moved - 1, false);
   EXPECT_FALSE(beat(1, moved, true).response.should_shut_down);
   beat(2, moved, false);
