@@ -51,7 +51,9 @@ class turn_run {
         plan_(world.random()),
         brokers_(world, plan_.brokers,
                  "offsets.topic.replication.factor=1\nmin.insync.replicas=1\nmetadata.max.idle.interval.ms=0\n"
-                 "share.coordinator.state.topic.num.partitions=2\ngroup.share.heartbeat.interval.ms=1000\n",
+                 "share.coordinator.state.topic.num.partitions=2\ngroup.share.heartbeat.interval.ms=1000\n"
+                 // The bounds are for jobs that are available. The scenario share_defaults has the backoff.
+                 "moldau.share.redelivery.backoff.ms=0\n",
                  found_),
         operator_(world, brokers_, found_),
         clients_(world.add_host("clients")),
