@@ -133,7 +133,7 @@ rest_api::answer rest_api::list(const http::request& asked) {
     }
   }
   for (const auto& [key, what] : asked.query) expands |= key == "expand";
-  co_return json_response(200, expands ? std::move(details) : std::move(names));
+  co_return json_response(200, expands ? details : names);
 }
 
 rest_api::answer rest_api::create(const http::request& asked) {

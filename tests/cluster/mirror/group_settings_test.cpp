@@ -50,7 +50,10 @@ class MirrorGroupSettings : public ::testing::Test {
 
   const topic_partition orders{"orders", partition_id(0)};
   testing::sim::simulator world{1};
-  two_sites sites{world, 1};
+  /// With Kafka's values, a new group has no settings apart from those of the tests.
+  two_sites sites{
+      world, 1,
+      "moldau.share.initial.auto.offset.reset=latest\nmoldau.share.initial.isolation.level=read_uncommitted\n"};
 };
 
 TEST_F(MirrorGroupSettings, AChangeAndARemovalAreCopiedAndTheDestinationsOwnStay) {
