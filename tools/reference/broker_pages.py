@@ -33,7 +33,8 @@ def property_table(properties: list[Property], scope: str, *states: str) -> str:
         if one.get("synonyms"):
             links = ", ".join(f"[`{name}`](broker.md#{name})" for name in one["synonyms"])
             meaning += f" Its default comes from the broker's {links}."
-        rows.append([name_cell(one["name"]), meaning, default_text(one), values_text(one),
+        default = notes("group defaults").get(one["name"]) or default_text(one)
+        rows.append([name_cell(one["name"]), meaning, default, values_text(one),
                      *[CHANGES[one["update"]]] * has_changes])
     return table(["property", "meaning", "default", "values", *["change"] * has_changes], rows) if rows else "None.\n"
 

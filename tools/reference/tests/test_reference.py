@@ -120,7 +120,7 @@ class RunningProcesses(PageTest):
         self.check_properties("topic.md", ["topic", "orders"], 33)
 
     def test_every_property_of_a_group_is_described_with_its_default(self):
-        self.check_properties("group.md", ["group", "readers"], 17)
+        self.check_properties("group.md", ["group", "GROUP"], 17)
 
     def test_every_setting_of_every_plugin_is_described(self):
         worker = self.enterContext(Worker("moldau", self.folder / "worker", self.node.bootstrap, free_port()))
