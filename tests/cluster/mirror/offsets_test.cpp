@@ -26,12 +26,12 @@ TEST_F(MirrorHandover, AQueueKeepsItsSettingsAlsoBeforeItsFirstJob) {
   east().commit("queue-elsewhere", payments, 0);
   set(west(), "queue", "share.delivery.count.limit", "7");
   must(mirror_once({.topics = {"orders"}, .excluded_groups = {".*-excluded"}}));
-  EXPECT_THAT(copied("queue"), UnorderedElementsAre("earliest", "7"));
+  EXPECT_THAT(copied("queue"), UnorderedElementsAre("earliest", "7", "read_committed"));
   EXPECT_THAT(copied("queue-new"), ElementsAre("earliest"));
   for (const char* group : {"queue-elsewhere", "queue-excluded"}) EXPECT_TRUE(copied(group).empty()) << group;
   set(east(), "queue", "share.auto.offset.reset", "latest");
   promote();
-  EXPECT_THAT(copied("queue"), UnorderedElementsAre("latest", "7"));
+  EXPECT_THAT(copied("queue"), UnorderedElementsAre("latest", "7", "read_committed"));
 }
 
 TEST_F(MirrorHandover, OffsetsGetTheirFullRetentionFromThePromotionOn) {
