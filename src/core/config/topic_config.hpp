@@ -65,7 +65,7 @@ struct topic_config {
   return name == "min.insync.replicas" && value == "2" && replicas >= 3;
 }
 
-/// A broker's property. A topic to which it applies lists it as a read-only setting, so that writers can tell.
+/// A property of brokers and of topics. A topic lists it if it applies or is set, so that writers can tell.
 inline constexpr std::string_view keep_old_records_property = "moldau.log.keep.old.records";
 
 /// What is in effect for a topic: its own settings over the broker's, over the defaults.
