@@ -22,7 +22,7 @@ install(DIRECTORY monitoring DESTINATION share/moldau COMPONENT program)
 install(FILES container/compose.yaml DESTINATION share/moldau/container COMPONENT program)
 
 # Only packages get these components.
-install(FILES debian/moldau.service debian/moldau-connect.service debian/moldau-mirror.service
+install(FILES debian/moldau.service debian/moldau-connect.service debian/moldau-mirror.service debian/moldau-serve.service
         DESTINATION /lib/systemd/system COMPONENT debian EXCLUDE_FROM_ALL)
 install(FILES debian/server.properties debian/connect.properties debian/mirror.properties DESTINATION /etc/moldau
         PERMISSIONS OWNER_READ OWNER_WRITE GROUP_READ COMPONENT debian EXCLUDE_FROM_ALL)

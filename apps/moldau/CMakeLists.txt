@@ -10,7 +10,8 @@ add_custom_target(moldau_version
   VERBATIM)
 
 # The sources that the program shares with the first program of `./dev up`.
-set(shared log_output.cpp memory_monitor.cpp process.cpp start.cpp start_nodes.cpp temporary_folders.cpp watchdog.cpp)
+set(shared child_processes.cpp log_output.cpp memory_monitor.cpp process.cpp start.cpp start_nodes.cpp
+           temporary_folders.cpp watchdog.cpp)
 add_library(moldau_app_start STATIC ${shared})
 target_link_libraries(moldau_app_start PUBLIC moldau_app_common moldau_broker moldau_real_world fmt::fmt
                       PRIVATE spdlog::spdlog nlohmann_json::nlohmann_json)

@@ -12,6 +12,7 @@
 #include "demo.hpp"
 #include "image_start.hpp"
 #include "process.hpp"
+#include "up.hpp"
 #include "version.hpp"
 
 int main(int argc, char** argv) {
@@ -36,6 +37,7 @@ int main(int argc, char** argv) {
           },
       .files = &files,
       .demo = [](const moldau::cli::demo_arguments& told) { return moldau::app::demo(told); },
+      .up = &moldau::app::up,
       .version = moldau::app::version()};
   return moldau::cli::run(argc, argv, given);
 }

@@ -2,6 +2,7 @@
 
     switch_broker.py DESCRIPTOR FIRST_PROGRAM WHOLE_PROGRAM ARG...
 
+Both programs run `start ARG...`, but without an ARG the optimised one runs `up`.
 The build writes a byte to DESCRIPTOR if it succeeds.
 """
 
@@ -31,7 +32,7 @@ def main() -> int:
     build_pipe = int(descriptor)
     os.set_inheritable(build_pipe, False)
     # setpriv stops the broker if this process is killed. An argument may name an inherited descriptor.
-    broker = subprocess.Popen(["setpriv", "--pdeathsig", "TERM", first_program, *arguments], close_fds=False)
+    broker = subprocess.Popen(["setpriv", "--pdeathsig", "TERM", first_program, "start", *arguments], close_fds=False)
     is_stopping = False
 
     def stop(*_: object) -> None:
@@ -52,7 +53,7 @@ def main() -> int:
             say("switching to the optimised broker, on the same data; clients reconnect by themselves")
             broker.terminate()
             if broker.wait() == 0 and not is_stopping:
-                os.execv(whole_program, [whole_program, *arguments])
+                os.execv(whole_program, [whole_program, "start" if arguments else "up", *arguments])
     status = broker.wait()
     return status if status >= 0 else 128 - status
 

@@ -153,6 +153,12 @@ if "product" in sys.argv:
         self.expect("switching to the optimised broker", "first stopped", "whole start --port 1 in home")
         self.assert_stops("whole")
 
+    def test_without_arguments_all_parts_take_over(self):
+        self.start()
+        self.verdict.write(b"y")
+        self.expect("switching to the optimised broker", "first stopped", "whole up in home")
+        self.assert_stops("whole")
+
     def test_the_first_broker_stays_if_the_build_fails(self):
         self.start()
         self.verdict.write(b"n")

@@ -49,6 +49,18 @@ struct demo_arguments {
   std::string folder;
 };
 
+/// The options of `moldau up`. All ports are on loopback.
+struct up_arguments {
+  std::string folder = "./moldau-data";
+  int broker_port = 9092;
+  int registry_port = 8081;
+  int connect_port = 8083;
+  int http_port = 8084;
+  int postgres_port = 5433;
+  /// Without a value it is 8080, or a later port if another program has that one.
+  std::optional<int> console_port;
+};
+
 /// What the tool can't do by itself; `apps/moldau` gives it. Bodies return the process's exit code.
 struct hooks {
   std::function<int(const start_arguments&)> start;
@@ -56,6 +68,7 @@ struct hooks {
   /// For `log dump` and `log verify`, which read a directory without a broker.
   rt::file_system* files = nullptr;
   std::function<int(const demo_arguments&)> demo = {};
+  std::function<int(const up_arguments&)> up = {};
   /// Version and commit, as `--version` prints them behind the program's name.
   std::string version = {};
 };

@@ -60,7 +60,7 @@ class parsed_command {
     if (is_in({"mirror"})) return is({"mirror"}) || has({"clusters", "--config"});
     if (is_in({"connect"})) return has({"worker", "--worker-config"});
     if (is_in({"console"})) return has({"--cluster"});
-    return is_in({"start", "demo", "log", "completion", "manual"}) || is({"generate", "show"});
+    return is_in({"up", "start", "demo", "log", "completion", "manual"}) || is({"generate", "show"});
   }
   /// A new command counts as a change until it is listed here.
   [[nodiscard]] bool only_reads() const {

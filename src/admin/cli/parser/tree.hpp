@@ -43,6 +43,7 @@ class tree {
 
   /// In tree_commands.cpp. The first program of `./dev up` defines its own, with fewer commands.
   void add_commands();
+  void add_up();
   void add_start();
   void add_demo();
   void add_manual();

@@ -18,6 +18,7 @@ namespace moldau::cli {
 
 void tree::add_commands() {
   app_.get_option("--timeout")->transform(to_milliseconds_text);
+  add_up();
   add_start();
   add_demo();
   const auto console = std::make_shared<console_arguments>();
