@@ -1,4 +1,4 @@
-"""Runs the README's example "Load, ask, process, store" word for word.
+"""Runs the README's example "From a file to a query" word for word.
 
 The example uses the default ports, so it runs in a network namespace of its own.
 """
@@ -12,14 +12,13 @@ import struct
 import subprocess
 import sys
 import tempfile
-from collections.abc import Callable, Sequence
-from contextlib import ExitStack, closing
+from collections.abc import Sequence
+from contextlib import closing
 from pathlib import Path
 from typing import Self
 
 from testbed import ROOT
 from testbed.guide import run_shell
-from testbed.probes import serves_clients
 from testbed.process import Server, die_with_parent
 from testbed.waiting import TIMEOUT_SECONDS, poll
 
@@ -28,17 +27,17 @@ TOTALS = {"Prague": 42, "Brno": 12}
 
 
 class Terminal(Server):
-    """A command that the reader leaves running."""
+    """The command that the reader leaves running."""
 
-    def __init__(self, title: str, command: Sequence[str], probe: Callable[[], bool]) -> None:
-        super().__init__(f"the {title}", Path(f"{title}.log"))
-        self.command, self.probe = command, probe
+    def __init__(self, command: Sequence[str]) -> None:
+        super().__init__(" ".join(command), Path("terminal.log"))
+        self.command = command
 
     def launch(self) -> Self:
         return self.spawn(self.command)
 
     def is_ready(self) -> bool:
-        return self.probe()
+        return "moldau: ready" in self.log_text()
 
 
 def check_readme_example(moldau: Path) -> None:
@@ -58,10 +57,6 @@ def bring_loopback_up() -> None:
         fcntl.ioctl(handle, SIOCSIFFLAGS, struct.pack("16sH22x", b"lo", IFF_UP))
 
 
-def worker_answers() -> bool:
-    return subprocess.run(["moldau", "connect", "status"], capture_output=True, check=False).returncode == 0
-
-
 def read_totals() -> dict[str, int]:
     with closing(sqlite3.connect("shop.db", timeout=TIMEOUT_SECONDS)) as database:
         if not database.execute("SELECT 1 FROM sqlite_master WHERE name = 'revenue'").fetchall():
@@ -70,17 +65,18 @@ def read_totals() -> dict[str, int]:
 
 
 def run_example() -> None:
-    section = (ROOT / "README.md").read_text().partition("\n## Load, ask, process, store\n")[2].partition("\n## ")[0]
-    broker, worker = re.findall(r"`(moldau [^`]+)` for a (?:broker|worker)", section)
-    load, store = re.findall(r"^```\w+\n(.*?)^```$", section, re.DOTALL | re.MULTILINE)
-    with ExitStack() as terminals:
-        terminals.enter_context(Terminal("broker", broker.split(), lambda: serves_clients(9092)))
-        terminals.enter_context(Terminal("worker", worker.split(), worker_answers))
+    section = (ROOT / "README.md").read_text().partition("\n## From a file to a query\n")[2].partition("\n## ")[0]
+    (command,) = re.findall(r"Leave `(moldau [^`]+)` running", section)
+    load, store, read = re.findall(r"^```\w+\n(.*?)^```$", section, re.DOTALL | re.MULTILINE)
+    with Terminal(command.split()) as terminal:
         counts = run_shell(load, Path.cwd(), {})
         assert re.search(r"Prague\W+2\b", counts), counts
         run_shell(store, Path.cwd(), {})
+        answers = run_shell(read, Path.cwd(), {})
+        assert re.search(r'"total": ?12\b.*Prague\W+42\b.*Brno\W+12\b', answers, re.DOTALL), answers
         totals = poll(read_totals, lambda found: found == TOTALS, TIMEOUT_SECONDS)
         assert totals == TOTALS, totals
+        assert terminal.stop() == 0
 
 
 if __name__ == "__main__":

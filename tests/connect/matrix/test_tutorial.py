@@ -85,7 +85,8 @@ class Pipeline(WithFolder):
     def test_the_readmes_sink_moves_to_postgres_and_follows_fractions_and_deleted_rows(self):
         self.start_database()
         addresses = self.start_worker(self.enterContext(Node("moldau", self.folder / "broker", {})))
-        commands = "".join(re.findall(r"^```sh\n(.*?)^```$", (ROOT / "README.md").read_text(), re.DOTALL | re.MULTILINE))
+        blocks = re.findall(r"^```sh\n(.*?)^```$", (ROOT / "README.md").read_text(), re.DOTALL | re.MULTILINE)
+        commands = "".join(block for block in blocks if "psql" not in block)
         (sink,) = re.findall(r"echo '{\"name\".*?moldau connect create -", commands, re.DOTALL)
         url = f"jdbc:postgresql://127.0.0.1:{self.database.port}/shop?user=reader&password=secret"
 

@@ -6,5 +6,5 @@ set(packed product python_binding sql_engine)
 if(MOLDAU_X86_64)
   list(APPEND packed parquet)
 endif()
-moldau_test(install.wheel KIND install SLOW PROGRAM NEEDS ${packed} READS . PACKAGES portable TIMEOUT 1800
+moldau_test(install.wheel KIND install SLOW PROGRAM NEEDS ${packed} READS . PACKAGES portable test_databases TIMEOUT 1800
             ENVIRONMENT MOLDAU_BUILD=${PROJECT_BINARY_DIR} UNITTEST test_installed_wheel)
