@@ -266,7 +266,7 @@ result<void> file_source_task::add_line(log_set::found_line& found, std::vector<
   if (const csv_row* row = found.row) {
     if (!row->value.is_null()) add_record(row->value.type(), row->value);
     if (row->problem.empty()) return {};
-    if (!skips_bad_rows_) return refuse(describe(row->problem), "; csv.errors=skip goes on");
+    if (!skips_bad_rows_ && !row->is_totals) return refuse(describe(row->problem), "; csv.errors=skip goes on");
     context_->log(severity::warning, describe(row->problem) + "; skipped");
     task_note(*context_).count_skipped_record();
     return {};

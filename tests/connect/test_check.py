@@ -68,7 +68,7 @@ class Check(unittest.TestCase):
         self.assertRegex(done.err, "format: Invalid value xml")
 
     def test_a_failure_of_the_task_or_a_converter_fails_the_check(self):
-        self.assertIn("set csv.skip.lines=1", self.check(self.csv_source(b"Title\nid,name\n1,Ada\n"), code=1).err)
+        self.assertIn("set csv.skip.lines=1", self.check(self.csv_source(b"Title\nid,name\nA,Ada\n"), code=1).err)
         as_bytes = {"value.converter": "org.apache.kafka.connect.converters.ByteArrayConverter"}
         self.assertIn("The value converter refused the record from",
                       self.check(self.csv_source(b"id,name\n1,Ada\n") | as_bytes, code=1).err)

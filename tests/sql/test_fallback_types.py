@@ -313,7 +313,8 @@ class FallbackTypes(SqlTest):
         )
         self.assertEqual(
             self.rows("""SELECT max(us), min(de), max(share), list(de ORDER BY de), count_if(us > '$500.00'),
-                count_if(de > '9,99'), count_if(de > '9.98'), count_if(us > de) FROM 'amounts.csv'"""),
+                count_if(de > '9,99'), count_if(de > '9.98'), count_if(us > de)
+                FROM read_csv('amounts.csv', delim = ';')"""),
             [("$1,300.00", "9,99", "28%", ["9,99", "100,10", "1.200,00"], 2, 2, 3, 2)],
         )
         remedy = re.search("or (strptime.*TIME)", self.sql("SELECT min(call) FROM 'amounts.csv'")[1])[1]
@@ -461,15 +462,22 @@ class FallbackTypes(SqlTest):
             (SALES.replace("\n2", "\n  \n,,,\n2"), ""),
             (SALES.replace("\n", "\r\n", 2), ""),
             (SALES.replace("\n", ",\n"), ""),
+            (SALES.replace(",", ", "), ""),
+            (SALES.replace("1300.00", '"1,300.00"'), ""),
+            (SALES.replace(",", ";").replace(".", ",").replace("1300", "1.300"), ""),
+            (SALES + "Total,,1319.75,\n", "line 5"),
         ):
             with self.subTest(content):
                 (self.folder / "saved.csv").write_bytes(content.encode())
-                out, err = self.sql("--output", "json", "FROM 'saved.csv'")
-                self.assertEqual((out, note in err, bool(err)), (expected, True, bool(note)))
+                out, err = self.sql("--output", "json", "FROM 'saved.csv'; FROM read_csv('saved.csv')")
+                self.assertEqual((out, note in err, bool(err)), (expected * 2, True, bool(note)))
+        (self.folder / "saved.csv").write_text("name,n\nShell,2\nTotal,2\n")
+        remedy = re.search(r"\(Total,2\) may hold totals.* with (.*)", self.refusal("FROM 'saved.csv'"), re.DOTALL)[1]
+        self.assertEqual(self.rows(f"SELECT sum(n) FROM {remedy}"), [(4,)])
         (self.folder / "saved.csv").write_bytes(b',note,n\r\n0,"a\r\n,,\n""b""",1\n1,5 in,\n')
         self.assertEqual(self.rows("FROM 'saved.csv'"), [(0, 'a\r\n,,\n"b"', 1), (1, "5 in", None)])
         (self.folder / "saved.csv").write_text("Sales,,,\n" + SALES + "4,Dana\n")
-        self.assertRegex(self.refusal("FROM 'saved.csv'"), "'saved.csv' can't be read.*Line: 6")
+        self.assertRegex(self.refusal("FROM 'saved.csv'"), "'saved.csv' can't be read.*line 6")
 
     def test_no_setting_shows_the_environment(self):
         self.environment = {

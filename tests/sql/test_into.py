@@ -78,7 +78,7 @@ class Into(SqlTest):
         (self.folder / "titled.csv").write_text("Report\nn;day;price\n" + "1;01/02/2024;1,50\n" * 30000 + "11.5;;\n")
         query = "SELECT sum(t.n), any_value(day), any_value(price) FROM READ_CSV('titled.csv', skip = 1, delim = ';') t"
         self.assertEqual(self.rows(query), [(Decimal("30011.5"), "01/02/2024", "1,50")])
-        self.assertIn("skip =", self.refusal("FROM read_csv_auto('titled.csv')"))
+        self.assertIn("skip =", self.refusal("FROM read_csv_auto('titled.csv', delim = ';')"))
         query = "FROM read_csv('titled.csv', skip = 1, dateformat = '%m/%d/%Y', decimal_separator = ','{}) LIMIT 1"
         self.assertIn("types =", self.refusal(query.format("")))
         self.assertEqual(self.rows(query.format(", types = {'day': 'DATE', 'price': 'DECIMAL(18,2)'}")),
@@ -120,8 +120,8 @@ class Into(SqlTest):
 
     def test_a_malformed_file_is_refused_with_the_cause(self):
         for content, cause in (
-            (b"id,name\n1,a\n2,b\n3,c, d\n", "Line: 4"),
-            (b"id;name\n1;a\n2\n3;c\n", "Line: 3"),
+            (b"id,name\n1,a\n2,b\n3,c, d\n", "line 4"),
+            (b"id;name\n1;a\n2\n3;c\n", "line 3"),
             (b"id;name\n1;M\xfcller\n", "iconv"),
             (b"Report 1,2\n,,\nid,name,n\n1,a,2\n", "skip = 2"),
         ):

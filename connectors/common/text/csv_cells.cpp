@@ -6,6 +6,8 @@
 namespace moldau::connectors {
 namespace {
 
+constexpr std::size_t number_bytes_max = 80;
+
 std::string excerpt_of(std::string_view line) {
   std::size_t size = std::min<std::size_t>(line.size(), 40);
   while (size > 0 && size < line.size() && (static_cast<unsigned char>(line[size]) & 0xc0U) == 0x80U) --size;
@@ -45,11 +47,7 @@ class cell_splitter {
       }
     }
     continues_ |= state_ == state::quoted;
-    if (continues_) {
-      cells_.back().text += ending;
-    } else {
-      end_cell();
-    }
+    if (continues_) cells_.back().text += ending;
     return true;
   }
 
@@ -66,7 +64,6 @@ class cell_splitter {
   bool add_outside_quotes(char letter) {
     csv_cell& cell = cells_.back();
     if (letter == delimiter_) {
-      end_cell();
       cells_.emplace_back();
       state_ = state::starting;
     } else if (state_ == state::closed) {
@@ -82,11 +79,6 @@ class cell_splitter {
     return true;
   }
 
-  void end_cell() {
-    csv_cell& cell = cells_.back();
-    if (options_.trims && !cell.is_quoted) cell.text = std::string(connect::detail::trim(cell.text));
-  }
-
   const csv_options& options_;
   char delimiter_;
   std::vector<csv_cell>& cells_;
@@ -95,6 +87,49 @@ class cell_splitter {
 };
 
 }  // namespace
+
+bool csv_cell::is_number() const {
+  return text.find_first_of("0123456789") != std::string::npos &&
+         text.find_first_not_of("0123456789.,:/+- ") == std::string::npos;
+}
+
+bool is_totals_row(const csv_cells& row) {
+  static constexpr std::string_view words[] = {"total", "totals", "grand total", "subtotal", "sum", "summe", "gesamt"};
+  const auto is_filled = [](const csv_cell& cell) { return !connect::detail::trim(cell.text).empty(); };
+  const auto label = std::ranges::find_if(row.cells, is_filled);
+  if (label == row.cells.end()) return false;
+  const std::string_view word = connect::detail::trim(std::string_view(label->text).substr(0, label->text.rfind(':')));
+  const auto is_word = [&](std::string_view one) { return connect::detail::equals_without_case(word, one); };
+  const auto has_digit = [](const csv_cell& cell) {
+    return cell.text.find_first_of("0123456789") != std::string::npos;
+  };
+  return std::ranges::any_of(words, is_word) && std::any_of(label + 1, row.cells.end(), has_digit) &&
+         std::all_of(label + 1, row.cells.end(),
+                     [&](const csv_cell& cell) { return has_digit(cell) || !is_filled(cell); });
+}
+
+std::optional<std::string> plain_number(std::string_view text, char decimal_separator) {
+  if (text.size() > number_bytes_max) return std::nullopt;
+  std::string out(text.substr(0, text.starts_with('-') ? 1 : 0));
+  text.remove_prefix(out.size());
+  const char grouping = decimal_separator == '.' ? ',' : '.';
+  // Spaces separate thousands too, also those that don't break.
+  std::string grouped(text);
+  for (const std::string_view space : {" ", "\u00a0", "\u202f"}) {
+    for (std::size_t at = 0; (at = grouped.find(space)) != std::string::npos;)
+      grouped.replace(at, space.size(), 1, grouping);
+  }
+  text = grouped;
+  const std::size_t point = std::min(text.find(decimal_separator), text.size());
+  const bool has_groups = text.contains(grouping);
+  if (point == 0 || point + 1 == text.size() || (has_groups && (text[0] == '0' || point % 4 == 0))) return std::nullopt;
+  for (std::size_t i = 0; i < text.size(); ++i) {
+    const bool ends_group = has_groups && i < point && (point - i) % 4 == 0;
+    if (ends_group ? text[i] != grouping : i != point && (text[i] < '0' || text[i] > '9')) return std::nullopt;
+    if (!ends_group) out += i == point ? '.' : text[i];
+  }
+  return out;
+}
 
 bool csv_cells::is_blank() const {
   if (!problem.empty()) return false;

@@ -14,6 +14,9 @@ namespace moldau::connectors {
 struct csv_cell {
   std::string text;
   bool is_quoted = false;
+
+  /// It is a number, date or time.
+  [[nodiscard]] bool is_number() const;
 };
 
 /// One row of a CSV file: a line, or several if a quoted cell holds line breaks.
@@ -31,6 +34,12 @@ struct csv_cells {
   /// The row holds nothing but delimiters and spaces.
   [[nodiscard]] bool is_blank() const;
 };
+
+/// Whether the row has a word such as "Total", and after it only numbers.
+[[nodiscard]] bool is_totals_row(const csv_cells& row);
+
+/// The number with a point and without separators of thousands, if `text` is one with that decimal separator.
+[[nodiscard]] std::optional<std::string> plain_number(std::string_view text, char decimal_separator);
 
 /// Splits the row that begins at `bytes[from]` into cells, as in RFC 4180. Returns nothing if its end is missing.
 [[nodiscard]] std::optional<csv_cells> split_csv_row(const csv_options& options, char delimiter, line_splitter& lines,

@@ -13,7 +13,7 @@ namespace {
 
 using connect::detail::trim;
 
-constexpr std::size_t sampled_rows_max = 50;
+constexpr std::size_t sampled_rows_max = 200;
 constexpr std::size_t columns_max = 20'000;
 
 struct sampled_row {
@@ -29,13 +29,7 @@ struct sampled_row {
     return static_cast<std::size_t>(
         std::ranges::count_if(row.cells, [](const csv_cell& cell) { return !trim(cell.text).empty(); }));
   }
-  /// A cell is a number, date or time.
-  [[nodiscard]] bool has_number() const {
-    return std::ranges::any_of(row.cells, [](const csv_cell& cell) {
-      return cell.text.find_first_of("0123456789") != std::string::npos &&
-             cell.text.find_first_not_of("0123456789.,:/+- ") == std::string::npos;
-    });
-  }
+  [[nodiscard]] bool has_number() const { return std::ranges::any_of(row.cells, &csv_cell::is_number); }
   [[nodiscard]] std::string name() const { return "line " + std::to_string(line_number) + " (" + row.excerpt + ")"; }
 };
 
@@ -80,8 +74,26 @@ std::vector<sampled_row> sample_rows(file_start from, char delimiter) {
   return out;
 }
 
-/// Rows of one cell above the header are a title if an empty row ends them, or if a spreadsheet has padded the only
-/// one. Otherwise they could as well be the start of a file with one column.
+/// A row without numbers is certainly the header if numbers follow it, and if the rows above it have far fewer values,
+/// as titles and the names of groups of columns do.
+bool remove_certain_title(delimiter_trial& trial) {
+  std::size_t most_above = 0;
+  for (auto header = trial.rows.begin(); trial.rows.end() - header > 1; ++header) {
+    const std::size_t names = header->filled_cells();
+    if (most_above > 0 && names >= (most_above == 1 ? 2 : most_above + 2) && !header->has_number() &&
+        header[1].width() == header->width() && (header[1].has_number() || (names > 2 && trial.rows[0].width() == 1))) {
+      trial.title_lines = header->line_number - 1;
+      trial.rows.erase(trial.rows.begin(), header);
+      return true;
+    }
+    if (names > 1 && names == header->width() && header[1].width() == names) break;
+    most_above = std::max(most_above, names);
+  }
+  return false;
+}
+
+/// Other rows of one cell above the header are a title if an empty row ends them, or if a spreadsheet has padded the
+/// only one. Otherwise they could as well be the start of a file with one column.
 void remove_title(delimiter_trial& trial) {
   const auto header = std::ranges::find_if(trial.rows, [](const sampled_row& one) { return one.filled_cells() > 1; });
   if (header == trial.rows.end()) return;
@@ -110,7 +122,7 @@ void remove_title(delimiter_trial& trial) {
 delimiter_trial try_delimiter(const file_start& from, char delimiter) {
   const bool has_header = from.options.has_header.value_or(true);
   delimiter_trial trial{.delimiter = delimiter, .rows = sample_rows(from, delimiter)};
-  if (has_header && !from.options.skipped_lines) remove_title(trial);
+  if (has_header && !from.options.skipped_lines && !remove_certain_title(trial)) remove_title(trial);
   for (std::size_t i = has_header ? 1 : 0; i < trial.rows.size(); ++i) {
     if (!trial.rows[i].row.problem.empty() || trial.rows[i].width() != trial.width()) break;
     ++trial.fitting_rows;
@@ -146,16 +158,52 @@ result<delimiter_trial> choose_delimiter(const file_start& from, std::optional<c
   return std::move(trials.front());
 }
 
-/// Spreadsheets pad rows with empty cells, so unnamed columns at the end don't count.
-result<std::vector<std::string>> names_in_header(const sampled_row& header, const csv_options& options) {
+/// Spreadsheets pad rows with empty cells, so unnamed and empty columns at the end don't count.
+result<std::vector<std::string>> names_in_header(std::span<const sampled_row> rows, const csv_options& options) {
+  const sampled_row& header = rows.front();
   if (!options.has_header && header.has_number()) {
     return connect::fatal(header.name() + " looks like data, not like a header. Set csv.header to true or false, or " +
                           "csv.skip.lines to the number of lines above the header");
   }
   std::vector<std::string> names;
   for (const csv_cell& cell : header.row.cells) names.emplace_back(trim(cell.text));
-  while (names.size() > std::max<std::size_t>(options.columns.size(), 1) && names.back().empty()) names.pop_back();
+  const auto fills_last = [&](const sampled_row& one) {
+    return one.width() >= names.size() && !trim(one.row.cells[names.size() - 1].text).empty();
+  };
+  while (names.size() > std::max<std::size_t>(options.columns.size(), 1) && std::ranges::none_of(rows, fills_last))
+    names.pop_back();
   return names;
+}
+
+bool has_space_after_delimiters(const sampled_row& one) {
+  const auto cells = std::span(one.row.cells).subspan(1);
+  const auto has_space = [](const csv_cell& cell) { return !cell.is_quoted && cell.text.starts_with(' '); };
+  return std::ranges::any_of(cells, has_space) && std::ranges::all_of(cells, [&](const csv_cell& cell) {
+           return cell.is_quoted || cell.text.empty() || has_space(cell);
+         });
+}
+
+csv_column describe_column(std::span<const sampled_row> rows, std::size_t index, char delimiter) {
+  csv_column out;
+  bool has_cells = false;
+  for (const sampled_row& one : rows) {
+    if (index >= one.width() || is_totals_row(one.row)) continue;
+    has_cells = true;
+    const std::string_view text = trim(one.row.cells[index].text);
+    const bool fits_point = plain_number(text, '.').has_value();
+    // Between commas, "1,2" is rather a list. 10.200.100.100 is rather an address.
+    const bool fits_comma =
+        plain_number(text, ',') &&
+        (fits_point || (text.contains(',') && (delimiter != ',' || text.rfind(',') + 3 == text.size())) ||
+         (delimiter == ';' && std::ranges::count(text, '.') == 2));
+    out.has_empty_cells |= text.empty();
+    out.has_text |= !text.empty() && !fits_point && !fits_comma;
+    if (fits_point == fits_comma) continue;
+    const char separator = fits_point ? '.' : ',';
+    out.has_text |= out.decimal_separator != 0 && out.decimal_separator != separator;
+    out.decimal_separator = separator;
+  }
+  return has_cells ? out : csv_column{.has_empty_cells = true, .has_text = true};
 }
 
 result<csv_layout> layout_of(const delimiter_trial& trial, const csv_options& options, std::size_t offset) {
@@ -169,7 +217,7 @@ result<csv_layout> layout_of(const delimiter_trial& trial, const csv_options& op
     if (first.row.has_invalid_bytes) {
       return connect::fatal(first.name() + " isn't valid in the encoding. Set encoding, for example to windows-1252");
     }
-    MOLDAU_TRY_ASSIGN(out.names, names_in_header(first, options));
+    MOLDAU_TRY_ASSIGN(out.names, names_in_header(trial.rows, options));
     out.header = out.names;
     out.data_offset = first.end_offset;
   } else {
@@ -189,6 +237,11 @@ result<csv_layout> layout_of(const delimiter_trial& trial, const csv_options& op
       return connect::fatal(first.name() + " names two columns \"" + name + "\". Set csv.columns");
     }
   }
+  const std::span<const sampled_row> rows = trial.rows;
+  out.trims = options.trims.value_or(has_space_after_delimiters(first) ||
+                                     (rows.size() > 1 && has_space_after_delimiters(rows[1])));
+  for (std::size_t i = 0; i < out.names.size(); ++i)
+    out.columns.push_back(describe_column(rows.subspan(out.header.empty() ? 0 : 1), i, out.delimiter));
   return out;
 }
 

@@ -12,6 +12,14 @@
 
 namespace moldau::connectors {
 
+/// The cells of a column in the first rows.
+struct csv_column {
+  bool has_empty_cells = false;
+  bool has_text = false;
+  /// The one that its numbers have for certain, or 0.
+  char decimal_separator = 0;
+};
+
 /// The delimiter and columns of one CSV file.
 struct csv_layout {
   char delimiter = ',';
@@ -22,11 +30,14 @@ struct csv_layout {
   std::size_t data_offset = 0;
   /// Lines above the header that were recognised as a title.
   std::size_t title_lines = 0;
+  bool trims = false;
+  /// One for each name.
+  std::vector<csv_column> columns = {};
 };
 
 /// Finds the layout of the file that begins with `head`, which should be a megabyte or the whole file. `rest` is `wait`
 /// unless it is the whole file. Returns nothing until `head` holds a row of data. Appending rows that fit the layout
-/// doesn't change it.
+/// changes only `columns`.
 /// Errors: the file is no CSV, or can be read in two ways. The message names the setting that decides.
 [[nodiscard]] result<std::optional<csv_layout>> find_csv_layout(const csv_options& options, line_splitter& lines,
                                                                 std::string_view head, line_splitter::remainder rest);

@@ -54,9 +54,18 @@ connect::config_definition csv_options::definition() {
        .doc = "Cells with this text and without quotes are null, such as NULL; empty stands for empty cells"},
       {.name = "csv.trim",
        .type = config_type::boolean,
-       .default_value = "false",
        .importance = connect::importance::low,
-       .doc = "Remove spaces around cells, outside of quotes"},
+       .doc = "Remove spaces around cells, outside of quotes. Unset: in files with a space after each delimiter"},
+      {.name = "csv.numbers",
+       .default_value = "plain",
+       .importance = connect::importance::low,
+       .doc = "In columns of numbers, plain turns 1,300.00 and 1.300,00 into 1300.00, and keep changes nothing",
+       .choices = {"plain", "keep"}},
+      {.name = "csv.totals",
+       .default_value = "auto",
+       .importance = connect::importance::low,
+       .doc = "Rows such as Total,,12.50: auto skips one that is certainly no data, and refuses a doubtful last one",
+       .choices = {"auto", "skip", "keep"}},
       {.name = "csv.errors",
        .default_value = "fail",
        .doc = "Rows that don't fit the header: fail stops the task, skip leaves them out with a warning",
@@ -69,9 +78,11 @@ csv_options csv_options::read(const connect::settings& with) {
                   .quote = named_character(with.text("csv.quote")),
                   .escape = named_character(with.text("csv.escape")),
                   .columns = with.list("csv.columns"),
-                  .trims = with.flag("csv.trim"),
+                  .rewrites_numbers = with.text("csv.numbers") != "keep",
                   .skips_bad_rows = with.text("csv.errors") == "skip"};
   if (!with.text("csv.header").empty()) out.has_header = with.flag("csv.header");
+  if (!with.text("csv.trim").empty()) out.trims = with.flag("csv.trim");
+  if (with.text("csv.totals") != "auto") out.skips_totals = with.text("csv.totals") == "skip";
   if (!with.text("csv.skip.lines").empty()) out.skipped_lines = with.integer("csv.skip.lines");
   if (const std::string_view text = with.text("csv.null"); !text.empty()) out.null_text = text == "empty" ? "" : text;
   // A doubled quote is always understood.

@@ -23,7 +23,11 @@ struct csv_options {
   std::vector<std::string> columns = {};
   /// A cell with this text and without quotes is null.
   std::optional<std::string> null_text = {};
-  bool trims = false;
+  std::optional<bool> trims = {};
+  /// Numbers such as `1.300,00` become `1300.00`.
+  bool rewrites_numbers = true;
+  /// Whether a row of totals is left out. Unset: a certain one is, and a possible one is a problem.
+  std::optional<bool> skips_totals = {};
   bool skips_bad_rows = false;
 
   /// The keys that `read` needs in the connector's definition.

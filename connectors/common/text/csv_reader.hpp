@@ -22,6 +22,10 @@ struct csv_row {
   std::string problem;
   /// Some bytes weren't valid in the encoding, and became U+FFFD.
   bool has_invalid_bytes = false;
+  /// The problem is that the row certainly holds totals, so a reader may go on with a warning.
+  bool is_totals = false;
+  /// A plain reader of CSV would find other cells: this one has left out spaces, separators or the whole row.
+  bool is_tidied = false;
 };
 
 /// Turns the rows of one CSV file into structures. It keeps no state between rows, so reading can resume after any row:

@@ -21,7 +21,7 @@ set_target_properties(sql_engine PROPERTIES
 target_include_directories(sql_engine SYSTEM PRIVATE ${headers})
 target_compile_definitions(sql_engine PRIVATE DUCKDB_V2_API_ALLOW_UNSTABLE=1)
 target_link_directories(sql_engine PRIVATE ${folder})
-target_link_libraries(sql_engine PRIVATE moldau_base moldau_values fmt::fmt -l:libduckdb.so)
+target_link_libraries(sql_engine PRIVATE moldau_base moldau_values moldau_connector_common_text fmt::fmt -l:libduckdb.so)
 moldau_group_sources(sql_engine)
 if(NOT MOLDAU_SANITIZE)
   target_link_options(sql_engine PRIVATE -Wl,-z,defs)

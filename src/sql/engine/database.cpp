@@ -167,8 +167,9 @@ class database final : public engine {
 
   std::string adapt(const std::string& text, const plan_request& request, result_sink* sink) {
     const std::string checked = unqualify_json_transforms(connection_, text);
-    return adapter_->adapt(context_.is_locked ? checked : rewrite_file_calls(file_connection_, context_.pipes, checked),
-                           request, sink);
+    return adapter_->adapt(
+        context_.is_locked ? checked : rewrite_file_calls(file_connection_, context_.pipes, checked, context_.warn),
+        request, sink);
   }
 
   /// Runs the body, and forgets the tables and files that it has opened.
@@ -191,7 +192,7 @@ class database final : public engine {
       context_.pipes.restore_names(done.error().message);
       done.error().message = tidy_error_text(done.error().message, text);
     }
-    if (context_.pipes.has_copies() && context_.tables != nullptr) context_.tables->note_pipe();
+    if (context_.pipes.has_pipes() && context_.tables != nullptr) context_.tables->note_pipe();
     context_.pipes.finish_statement();
     return done;
   }

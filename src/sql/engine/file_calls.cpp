@@ -11,6 +11,7 @@
 
 #include "sql/engine/files.hpp"
 #include "sql/engine/statements.hpp"
+#include "sql/engine/tidy_csv.hpp"
 #include "sql/query/names.hpp"
 
 namespace moldau::sql::duck {
@@ -56,12 +57,24 @@ std::optional<file_call> read_file_call(std::span<const std::string_view> tokens
   return std::nullopt;
 }
 
-file_call copy_pipes(duckdb_v2_connection_handle connection, pipe_copies& pipes, file_call found) {
+/// Copies pipes. A call without options gets tidy files too, as `FROM 'path'` does.
+file_call copy_files(duckdb_v2_connection_handle connection, pipe_copies& pipes, file_call found,
+                     const std::function<void(std::string_view)>& warn) {
   std::vector<std::string> paths;
   // A macro's parameter has no value yet.
-  if (!catch_errors([&] { paths = list_files(connection, found.files); }) || std::ranges::none_of(paths, is_pipe))
-    return found;
-  for (std::string& path : paths) path = quote_text(pipes.to_file(path));
+  if (!catch_errors([&] { paths = list_files(connection, found.files); })) return found;
+  const std::vector<std::string> originals = paths;
+  for (std::string& path : paths) {
+    path = pipes.to_file(path);
+    try {
+      if (found.options.empty()) path = tidy_csv_file(path, pipes, warn);
+    } catch (error& why) {
+      explain_csv_error(quote_text(path), why);
+      throw;
+    }
+  }
+  if (paths == originals) return found;
+  std::ranges::transform(paths, paths.begin(), quote_text);
   const std::string files = paths.size() == 1 ? paths[0] : fmt::format("[{}]", fmt::join(paths, ", "));
   found.arguments.replace(0, found.files.size(), files);
   found.files = files;
@@ -109,7 +122,8 @@ std::string rewrite_csv_call(duckdb_v2_connection_handle connection, const file_
 
 }  // namespace
 
-std::string rewrite_file_calls(duckdb_v2_connection_handle connection, pipe_copies& pipes, std::string_view text) {
+std::string rewrite_file_calls(duckdb_v2_connection_handle connection, pipe_copies& pipes, std::string_view text,
+                               const std::function<void(std::string_view)>& warn) {
   const auto tokens = tokenize(connection, text);
   std::string out;
   auto copied = text.begin();
@@ -118,7 +132,7 @@ std::string rewrite_file_calls(duckdb_v2_connection_handle connection, pipe_copi
     if (!found || found->has_any({"columns", "auto_type_candidates"})) continue;
     out.append(copied, tokens[i].begin());
     if (found->function == "read_csv") {
-      out += rewrite_csv_call(connection, unite_columns(connection, copy_pipes(connection, pipes, *found)));
+      out += rewrite_csv_call(connection, unite_columns(connection, copy_files(connection, pipes, *found, warn)));
     } else if (found->function == "read_parquet") {
       out += fmt::format("{}({})", tokens[i], unite_columns(connection, *found).arguments);
     } else {

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <functional>
 #include <string>
 #include <string_view>
 
@@ -12,6 +13,6 @@ namespace moldau::sql::duck {
 /// exact types of `FROM 'path'`. Types that the call names are kept. It reads CSV files through `connection`, which
 /// must be idle.
 [[nodiscard]] std::string rewrite_file_calls(duckdb_v2_connection_handle connection, pipe_copies& pipes,
-                                             std::string_view text);
+                                             std::string_view text, const std::function<void(std::string_view)>& warn);
 
 }  // namespace moldau::sql::duck

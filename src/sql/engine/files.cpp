@@ -158,6 +158,11 @@ void explain_csv_error(const std::string& files, error& why) {
                           missing_header);
     return;
   }
+  if (message.ends_with("may hold totals")) {
+    message = fmt::format("in {0}, {1}\n  delete that row, or read it as data with read_csv({0}, header = true)", files,
+                          message);
+    return;
+  }
   if (message.contains("not utf-8 encoded") || message.contains("not latin-1 encoded") ||
       message.contains("does not support the encoding")) {
     message = fmt::format(
@@ -186,8 +191,7 @@ std::optional<std::string> make_file_query(duckdb_v2_connection_handle connectio
                                            const std::string& given_path,
                                            const std::function<void(std::string_view)>& warn) {
   std::filesystem::path name = fold_case(given_path);
-  const bool is_compressed = name.extension() == ".gz" || name.extension() == ".zst";
-  if (is_compressed) name = name.stem();
+  if (name.extension() == ".gz" || name.extension() == ".zst") name = name.stem();
   const std::string extension = name.extension();
   if (extension == ".json" || extension == ".jsonl" || extension == ".ndjson") {
     return "FROM " + make_json_source(quote_text(given_path), "");
@@ -199,7 +203,8 @@ std::optional<std::string> make_file_query(duckdb_v2_connection_handle connectio
     std::vector<std::string> files;
     bool has_copy = false;
     for (const std::string& file : list_files(connection, quote_text(path))) {
-      current = is_compressed ? file : tidy_csv_file(file, pipes, warn);
+      current = file;
+      current = tidy_csv_file(file, pipes, warn);
       has_copy = has_copy || current != file;
       files.push_back(quote_text(current));
       check_csv_header(connection, files.back(), make_csv_arguments(files.back()), true);

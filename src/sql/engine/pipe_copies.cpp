@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <filesystem>
 #include <fstream>
 
@@ -38,6 +39,10 @@ std::string pipe_copies::to_file(const std::string& path) {
   }
   if (!from.eof()) throw error{errc::invalid_request, fmt::format("the pipe '{}' can't be read", path)};
   return copy;
+}
+
+bool pipe_copies::has_pipes() const {
+  return std::ranges::any_of(copies_, [](const auto& one) { return is_pipe(one.first); });
 }
 
 void pipe_copies::restore_names(std::string& message) const {

@@ -20,7 +20,7 @@ class pipe_copies {
   [[nodiscard]] std::string to_file(const std::string& path);
   /// Replaces the copies' paths in a message with those of their pipes.
   void restore_names(std::string& message) const;
-  [[nodiscard]] bool has_copies() const { return !copies_.empty(); }
+  [[nodiscard]] bool has_pipes() const;
   /// The next statement reads its pipes anew.
   void finish_statement() { copies_.clear(); }
   /// A path for a changed copy of a file. Empty if there is no folder.

@@ -4,171 +4,126 @@
 
 #include <algorithm>
 #include <fstream>
-#include <map>
+#include <set>
 #include <utility>
-#include <vector>
 
-#include "moldau/core/result.hpp"
+#include "common/text/csv_reader.hpp"
 
 namespace moldau::sql::duck {
 namespace {
 
-constexpr std::string_view csv_separators = ",;\t|";
-constexpr std::size_t head_records_max = 30;
+using connectors::line_splitter;
 
-/// Reads one record after the other. A quoted cell may span lines.
-class csv_records {
- public:
-  explicit csv_records(const std::string& path) : file_(path, std::ios::binary) {}
+/// Holds a few megabytes of a file at a time.
+struct csv_window {
+  explicit csv_window(const std::string& path) : file(path, std::ios::binary) { read_more(); }
 
-  bool next() {
-    text.clear();
-    bool is_quoted = false;
-    while (std::getline(file_, line_)) {
-      if (std::exchange(is_first_, false) && line_.starts_with("\xef\xbb\xbf")) line_.erase(0, 3);
-      for (std::size_t at = line_.find('"'); at != std::string::npos; at = line_.find('"', at + 1)) {
-        // A quote within a cell, as in `5" disk`, opens nothing.
-        is_quoted = !is_quoted && (at == 0 || line_[at - 1] == '"' || csv_separators.contains(line_[at - 1]));
-      }
-      text += line_;
-      if (!is_quoted) break;
-      text += '\n';
-    }
-    const bool has_return = text.ends_with('\r');
-    if (has_return) text.pop_back();
-    if (file_.good()) (has_return ? has_windows_ends_ : has_unix_ends_) = true;
-    return !file_.fail() || !text.empty();
+  void read_more() {
+    constexpr std::size_t chunk_bytes = std::size_t{1} << 20U;
+    // The splitter looks at the character before a row.
+    const std::size_t dropped = at - std::min<std::size_t>(at, 4);
+    bytes.erase(0, dropped);
+    at -= dropped;
+    const std::size_t size = bytes.size();
+    bytes.resize(size + chunk_bytes);
+    bytes.resize(size + static_cast<std::size_t>(file.read(bytes.data() + size, chunk_bytes).gcount()));
+    rest = file ? line_splitter::remainder::wait : line_splitter::remainder::finish;
   }
 
-  [[nodiscard]] bool has_mixed_ends() const { return has_windows_ends_ && has_unix_ends_; }
-  [[nodiscard]] bool has_failed() const { return file_.bad(); }
-
-  /// Without the line ending.
-  std::string text;
-
- private:
-  std::ifstream file_;
-  std::string line_;
-  bool is_first_ = true;
-  bool has_windows_ends_ = false;
-  bool has_unix_ends_ = false;
+  std::ifstream file;
+  std::string bytes;
+  std::size_t at = 0;
+  line_splitter::remainder rest = {};
 };
 
-std::vector<std::string_view> split_cells(std::string_view record, char separator) {
-  std::vector<std::string_view> out;
-  std::size_t begin = 0;
-  bool is_quoted = false;
-  for (std::size_t i = 0; i <= record.size(); ++i) {
-    if (i < record.size() && record[i] == '"') is_quoted = !is_quoted;
-    if (i < record.size() && (is_quoted || record[i] != separator)) continue;
-    out.push_back(record.substr(begin, i - begin));
-    begin = i + 1;
-  }
-  return out;
-}
-
-bool is_blank(std::string_view text, char separator = ' ') {
-  return std::ranges::all_of(text, [&](char letter) { return letter == ' ' || letter == separator; });
-}
-
-bool is_numeric(std::string_view cell) {
-  return cell.find_first_not_of("0123456789.,-\"") == std::string_view::npos &&
-         cell.find_first_of("0123456789") != std::string_view::npos;
-}
-
-struct csv_layout {
-  char separator = ',';
-  /// 1 if no separator divides most records alike.
-  std::size_t columns = 1;
-  /// The index of the header's record, and whether a title is above it.
-  std::size_t header = 0;
-  bool has_title = false;
-};
-
-csv_layout find_separator(const std::vector<std::string>& head) {
-  csv_layout out;
-  std::size_t best = 0;
-  const auto filled =
-      static_cast<std::size_t>(std::ranges::count_if(head, [](const std::string& one) { return !is_blank(one); }));
-  for (const char separator : csv_separators) {
-    std::map<std::size_t, std::size_t> records;
-    for (const std::string& record : head) ++records[split_cells(record, separator).size()];
-    for (const auto& [columns, count] : records) {
-      if (columns == 1 || count * 2 <= filled || std::pair(count, columns) <= std::pair(best, out.columns)) continue;
-      best = count;
-      out = {separator, columns};
+/// Passes each row with its bytes and its line's number, until `visit` returns false.
+template <typename Visit>
+void visit_csv_rows(const std::string& path, const connectors::csv_reader& reader, line_splitter& lines, Visit visit) {
+  csv_window from(path);
+  from.at = reader.layout().data_offset;
+  std::ptrdiff_t line = 1 + std::ranges::count(std::string_view(from.bytes).substr(0, from.at), '\n');
+  for (;;) {
+    if (from.file && from.bytes.size() - from.at < 4096) from.read_more();
+    const auto row = reader.next(lines, from.bytes, from.at, from.rest);
+    if (!row && from.file.bad()) throw error{errc::invalid_request, "reading it has failed"};
+    if (!row && !from.file) return;
+    if (!row) {
+      from.read_more();
+      continue;
     }
+    const std::string_view bytes = std::string_view(from.bytes).substr(from.at, row->size_bytes);
+    from.at += row->size_bytes;
+    if (row->has_invalid_bytes) throw error{errc::invalid_request, "it is not utf-8 encoded"};
+    if (!visit(*row, bytes, std::exchange(line, line + std::ranges::count(bytes, '\n')))) return;
   }
-  return out;
 }
 
-/// The header is the first record with a name in each column, if only titles or the names of groups come before it.
-csv_layout find_layout(const std::vector<std::string>& head) {
-  csv_layout out = find_separator(head);
-  if (!head.empty() && head[0].size() == 5 && head[0].starts_with("sep=")) out.header = 1;
-  bool has_title = false;
-  bool has_groups = false;
-  for (std::size_t i = out.header; out.columns > 1 && i + 1 < head.size(); ++i) {
-    auto cells = split_cells(head[i], out.separator);
-    if (std::ranges::any_of(cells, is_numeric)) break;
-    const auto names =
-        static_cast<std::size_t>(std::ranges::count_if(cells, [](std::string_view cell) { return !is_blank(cell); }));
-    const bool ends_with_separator =
-        names + 1 == out.columns && cells.back().empty() && head[i + 1].ends_with(out.separator);
-    if (cells.size() == out.columns && (names == out.columns || (names > 1 && ends_with_separator))) {
-      if (has_groups && std::ranges::none_of(split_cells(head[i + 1], out.separator), is_numeric)) break;
-      if (has_title) out.header = i;
-      out.has_title = has_title;
-      break;
-    }
-    // A header may leave out one name, as that of an index.
-    if (names > 0 && cells.size() > 1 && names + 2 > out.columns) break;
-    has_title = has_title || names > 0;
-    has_groups = has_groups || names > 1;
-  }
-  return out;
+void append_csv_cell(std::string& to, std::string_view text) {
+  to += '"';
+  for (const char letter : text) to.append(letter == '"' ? 2 : 1, letter);
+  to += "\",";
 }
 
 }  // namespace
 
 std::string tidy_csv_file(const std::string& path, pipe_copies& copies,
                           const std::function<void(std::string_view)>& warn) {
-  std::vector<std::string> head;
-  for (csv_records records(path); head.size() < head_records_max && records.next();) head.push_back(records.text);
-  // DuckDB names the remedy for UTF-16.
-  if (head.empty() || head[0].contains('\0')) return path;
-  const csv_layout layout = find_layout(head);
-  const auto is_skipped = [&](std::size_t index, const std::string& record) {
-    return index < layout.header || (layout.columns > 1 && is_blank(record, layout.separator));
-  };
-
-  bool skips_text = false;
-  bool has_last_separator = layout.columns > 2;
-  csv_records checked(path);
-  for (std::size_t index = 0; checked.next(); ++index) {
-    const bool skips = is_skipped(index, checked.text);
-    skips_text = skips_text || (skips && !checked.text.empty());
-    has_last_separator = has_last_separator && (skips || checked.text.ends_with(layout.separator));
+  if (path.ends_with(".gz") || path.ends_with(".zst")) return path;
+  line_splitter lines = line_splitter::open("UTF-8").value();
+  const csv_window head(path);
+  connectors::csv_options options;
+  auto found = connectors::find_csv_layout(options, lines, head.bytes, head.rest);
+  const bool has_header = found.has_value();
+  if (!has_header) {
+    // DuckDB then decides whether the first row has names.
+    options = {.has_header = false, .rewrites_numbers = false};
+    found = connectors::find_csv_layout(options, lines, head.bytes, head.rest);
   }
-  if (!skips_text && !has_last_separator && !checked.has_mixed_ends()) return path;
+  // In a single column, an empty line is a null.
+  if (!found || !*found || (*found)->names.size() == 1) return path;
+  const connectors::csv_reader reader(options, **found);
+  const connectors::csv_layout& layout = reader.layout();
+  const std::string_view top = std::string_view(head.bytes).substr(0, layout.data_offset);
+  const bool is_padded = top.substr(0, top.find_last_not_of("\r\n") + 1).ends_with(layout.delimiter);
+  bool is_tidy =
+      layout.title_lines == 0 && !is_padded && !top.contains("sep=") && lines.unit_bytes() == 1 && !layout.trims;
+  std::set<bool> has_returns;
+  if (has_header) has_returns.insert(top.ends_with("\r\n"));
+  bool is_readable = true;
+  visit_csv_rows(path, reader, lines, [&](const connectors::csv_row& row, std::string_view bytes, std::ptrdiff_t line) {
+    const std::string problem = row.problem.substr(0, row.problem.rfind(" (see "));
+    if (row.is_totals) {
+      warn(fmt::format("line {} of '{}' is skipped, because {}", line, path, problem));
+    } else if (!problem.empty() && (has_header || problem.ends_with("totals"))) {
+      throw error{errc::invalid_request, fmt::format("line {}: {}", line, problem)};
+    } else if (!problem.empty()) {
+      is_readable = false;
+    }
+    if (bytes.ends_with('\n')) has_returns.insert(bytes.ends_with("\r\n"));
+    is_tidy = is_tidy && !row.is_tidied;
+    return is_readable;
+  });
+  if (!is_readable || (is_tidy && has_returns.size() < 2)) return path;
 
   const std::string copy = copies.name_copy(path);
   std::ofstream to(copy, std::ios::binary);
-  csv_records records(path);
-  for (std::size_t index = 0; records.next(); ++index) {
-    if (index < layout.header) continue;
-    if (!is_skipped(index, records.text))
-      to.write(records.text.data(), std::ssize(records.text) - (has_last_separator ? 1 : 0));
-    // The lines above the header go below it, because DuckDB would take an empty first line for a header.
-    to << std::string(index == layout.header ? index + 1 : 1, '\n');
-  }
+  std::string text;
+  const auto end_line = [&] {
+    if (!text.empty()) text.back() = '\n';
+    to << std::exchange(text, {});
+    return to.good();
+  };
+  for (const std::string& name : layout.header) append_csv_cell(text, name);
+  end_line();
+  visit_csv_rows(path, reader, lines, [&](const connectors::csv_row& row, std::string_view, std::ptrdiff_t) {
+    for (const connect::value& cell : row.value.items()) append_csv_cell(text, cell.text());
+    return end_line();
+  });
   to.close();
-  if (!to || records.has_failed())
-    throw error{errc::invalid_request,
-                fmt::format("'{}' can't be copied; set TMPDIR to a writable folder with enough space", path)};
-  if (layout.has_title) {
-    warn(fmt::format("the header of '{}' is on line {}, so the lines above it are skipped", path, layout.header + 1));
-  }
+  if (!to) throw error{errc::invalid_request, "it can't be copied; set TMPDIR to a writable folder with enough space"};
+  if (layout.title_lines > 0)
+    warn(fmt::format("the header of '{}' is on line {}, so the lines above it are skipped", path,
+                     layout.title_lines + 1));
   return copy;
 }
 

@@ -8,11 +8,11 @@
 
 namespace moldau::sql::duck {
 
-/// Spreadsheets and people add lines to a CSV file that DuckDB would refuse, or take for rows: a title, `sep=;`, and
-/// rows without content. They also mix line endings, and end each line with a separator.
+/// Reads a CSV file as the file source does, because DuckDB would refuse or misread much of what spreadsheets and
+/// people add: titles, totals, empty rows, spaces, and local forms of numbers.
 ///
-/// Returns the path of a copy without all that, or `path` if the file is tidy. Skipped lines stay as empty ones, so the
-/// numbers in DuckDB's errors still fit. `warn` is told of a skipped title.
+/// Returns the path of a copy without all that, or `path` if the file is tidy or its layout is unclear. `warn` is told
+/// of skipped lines.
 [[nodiscard]] std::string tidy_csv_file(const std::string& path, pipe_copies& copies,
                                         const std::function<void(std::string_view)>& warn);
 

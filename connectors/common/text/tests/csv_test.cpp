@@ -51,6 +51,8 @@ TEST(Csv, FilesAsSpreadsheetsSaveThemGiveTheSameRows) {
            "Customers\nExported 2024-01-31\n\nid,name\n1,Ada\n2,Bob\n"s,
            "Customers, all\n\nid;name\n1;Ada\n2;Bob\n"s,
            "Customers;\n;\nid;name\n1;Ada\n2;Bob\n"s,
+           "Customers\nid,name\n1,Ada\n2,Bob\n"s,
+           "id, name\n1, Ada\n2, \"Bob\"\n"s,
            "Customers,,\nid,name,\n1,Ada,\n2,Bob,\n"s,
            "\xff\xfei\0d\0\t\0n\0a\0m\0e\0\r\0\n\0"
            "1\0\t\0A\0d\0a\0\r\0\n\0"
@@ -58,6 +60,37 @@ TEST(Csv, FilesAsSpreadsheetsSaveThemGiveTheSameRows) {
        }) {
     EXPECT_EQ(read_csv(file), "{id=1,name=Ada}{id=2,name=Bob}") << file;
   }
+}
+
+TEST(Csv, AmountsAndHeadersAsPeopleWriteThemGiveTheSameRows) {
+  for (const char* const file : {
+           "id,name,amount,day\n1,Anna,12.50,x\n3,Cyril,\"1,300.00\",y\n",
+           "id;name;amount;day\n1;Anna;12,50;x\n3;Cyril;1.300,00;y\n",
+           "id,name,amount,day\n1,Anna,\"12,50\",x\n3,Cyril,\"1.300,00\",y\n",
+           "id;name;amount;day\n1;Anna;12,50;x\n3;Cyril;1\u00a0300,00;y\n",
+           "id,name,amount,day\n1, Anna, 12.50, x\n3, Cyril, 1300.00, y\n",
+           "Customer,,Order,\nid,name,amount,day\n1,Anna,12.50,x\n3,Cyril,1300.00,y\n",
+       }) {
+    EXPECT_EQ(read_csv(file), "{id=1,name=Anna,amount=12.50,day=x}{id=3,name=Cyril,amount=1300.00,day=y}") << file;
+  }
+}
+
+TEST(Csv, NumbersWithTwoReadingsStayAsTheyAre) {
+  EXPECT_EQ(read_csv("a;b;c\n1,300;1.300;1,5\n950;7;2.5\n"), "{a=1,300,b=1.300,c=1,5}{a=950,b=7,c=2.5}");
+  EXPECT_EQ(read_csv("tags,host\n\"1,2\",10.200.100.100\n\"3,4\",10.100.100.100\n"),
+            "{tags=1,2,host=10.200.100.100}{tags=3,4,host=10.100.100.100}");
+  EXPECT_EQ(read_csv("a;b\n1,300;1.300\n0.5;0,5\n"), "{a=1300,b=1300}{a=0.5,b=0.5}");
+  EXPECT_EQ(read_csv("a;b\nx;1,50\n", {{"csv.numbers", "keep"}}), "{a=x,b=1,50}");
+}
+
+TEST(Csv, ARowOfTotalsIsNoSilentRecord) {
+  EXPECT_EQ(read_csv("id,n\n1,2\nTotal,2\n"), "{id=1,n=2}[the row (Total,2) holds totals (see csv.totals)]");
+  const std::string doubtful = "name,n\nShell,2\nTotal,2\n";
+  EXPECT_THAT(read_csv(doubtful), HasSubstr("(Total,2) may hold totals"));
+  EXPECT_EQ(read_csv(doubtful, {{"csv.totals", "skip"}}), "{name=Shell,n=2}");
+  EXPECT_EQ(read_csv(doubtful, {{"csv.totals", "keep"}}), "{name=Shell,n=2}{name=Total,n=2}");
+  EXPECT_EQ(read_csv(doubtful + "BP,1\n"), "{name=Shell,n=2}{name=Total,n=2}{name=BP,n=1}");
+  EXPECT_EQ(read_csv("metric,n\nsum,1\nsum,2\n"), "{metric=sum,n=1}{metric=sum,n=2}");
 }
 
 TEST(Csv, CellsArriveUnchanged) {
@@ -72,11 +105,11 @@ TEST(Csv, CellsArriveUnchanged) {
 TEST(Csv, AnAmbiguousFileIsRefusedWithTheSettingThatDecides) {
   const std::string amounts = "amount\n1,5\n2,5\n";
   EXPECT_THAT(read_csv(amounts), HasSubstr("If it has one column, set csv.delimiter"));
-  EXPECT_EQ(read_csv(amounts, {{"csv.delimiter", ";"}}), "{amount=1,5}{amount=2,5}");
+  EXPECT_EQ(read_csv(amounts, {{"csv.delimiter", ";"}}), "{amount=1.5}{amount=2.5}");
 
-  const std::string titled = "Customers\nid,name\n1,Ada\n";
+  const std::string titled = "Customers\nid,name\nA,Ada\n";
   EXPECT_THAT(read_csv(titled), HasSubstr("set csv.skip.lines=1"));
-  EXPECT_EQ(read_csv(titled, {{"csv.skip.lines", "1"}}), "{id=1,name=Ada}");
+  EXPECT_EQ(read_csv(titled, {{"csv.skip.lines", "1"}}), "{id=A,name=Ada}");
 
   const std::string described = "Account,Main\n\nid,name\n1,Ada\n";
   EXPECT_THAT(read_csv(described), HasSubstr("Set csv.skip.lines to 0 or 2"));
@@ -87,7 +120,7 @@ TEST(Csv, AnAmbiguousFileIsRefusedWithTheSettingThatDecides) {
 
   const std::string prices = "item;price, EUR\ntea;1,50\n";
   EXPECT_THAT(read_csv(prices), HasSubstr("both ',' and ';' could be the delimiter"));
-  EXPECT_EQ(read_csv(prices + "milk;2\n"), "{item=tea,price, EUR=1,50}{item=milk,price, EUR=2}");
+  EXPECT_EQ(read_csv(prices + "milk;2\n"), "{item=tea,price, EUR=1.50}{item=milk,price, EUR=2}");
 
   const std::string bare = "1,Ada\n2,Bob\n";
   EXPECT_THAT(read_csv(bare), HasSubstr("line 1 (1,Ada) looks like data"));
