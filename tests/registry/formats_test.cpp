@@ -85,6 +85,20 @@ TEST(AvroSchema, RefusesInvalidSchemasWithTheReason) {
               HasSubstr("too deeply"));
 }
 
+TEST(AvroData, TakesTimesAsTextUnlessAPartWouldBeLost) {
+  const auto write = [](const std::string& logical, const std::string& text) {
+    const std::string type = logical == "date" ? "int" : "long";
+    const auto schema = parsed(format::avro, R"({"type":")" + type + R"(","logicalType":")" + logical + "\"}");
+    return through_json(*schema, '"' + text + '"');
+  };
+  EXPECT_EQ(write("date", "1969-12-31"), "-1");
+  EXPECT_EQ(write("timestamp-millis", "1970-01-01T01:00:00.5+01:00"), "500");
+  EXPECT_EQ(write("local-timestamp-micros", "1970-01-01T00:00:01.00025"), "1000250");
+  EXPECT_THAT(write("date", "1970-01-01T12:00"), HasSubstr("doesn't fit"));
+  EXPECT_THAT(write("timestamp-millis", "1970-01-01T00:00:00.0001Z"), HasSubstr("doesn't fit"));
+  EXPECT_THAT(write("timestamp-millis", "1970-01-01T00:00:00"), HasSubstr("doesn't fit"));
+}
+
 TEST(AvroData, RefusesValuesThatItsTypeWouldChange) {
   const auto schema = parsed(format::avro, avro_record(R"({"name":"n","type":"int","default":0},
       {"name":"d","type":["null",{"type":"bytes","logicalType":"decimal","precision":4,"scale":2}],"default":null})"));

@@ -1,5 +1,6 @@
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <cmath>
 #include <cstdlib>
 #include <limits>
@@ -8,6 +9,7 @@
 #include "core/schema/avro_codec.hpp"
 #include "core/schema/definitions.hpp"
 #include "core/values/base64.hpp"
+#include "core/values/iso_time.hpp"
 #include "core/values/java_text.hpp"
 #include "core/values/unicode.hpp"
 #include "moldau/connect/decimal.hpp"
@@ -76,6 +78,24 @@ bool has_unit_of(const value& of, const type& as) {
   return of.kind() != value_kind::timestamp || logical.ends_with("timestamp-millis");
 }
 
+/// The number for a date or a timestamp in ISO 8601. Nothing if the type would lose a part of it.
+std::optional<std::int64_t> number_of_iso_time(const type& as, std::string_view text) {
+  constexpr std::int64_t day_ms = 86'400'000;
+  const std::string_view logical = as.properties["logicalType"].text();
+  const auto time = values::parse_iso_time(text);
+  if (!time) return std::nullopt;
+  if (logical == "date") return text.size() == 10 ? std::optional(time->ms / day_ms) : std::nullopt;
+  // An instant needs its offset, and a local time has none.
+  if (time->has_offset == logical.starts_with("local-")) return std::nullopt;
+  std::string fraction(text.contains('.') ? text.substr(text.find('.') + 1) : "");
+  fraction.resize(std::min(fraction.find_first_not_of("0123456789"), fraction.size()));
+  const std::size_t digits = fraction.find_last_not_of('0') + 1;
+  if (logical.ends_with("timestamp-millis") && digits <= 3) return time->ms;
+  if (!logical.ends_with("timestamp-micros") || digits > 6) return std::nullopt;
+  fraction.resize(6, '0');
+  return (time->ms * 1000) + connect::detail::parse<std::int64_t>(fraction.substr(3)).value_or(0);
+}
+
 /// How well a branch of a union suits a value that may fit it; 0 is best.
 int branch_rank(const type& branch, const value& from) {
   const std::string_view name = from.type() ? from.type().name() : "";
@@ -137,6 +157,10 @@ class encoder {
         return {};
       case kind::int32:
       case kind::int64:
+        if (from.kind() == value_kind::string && options_.from == notation::json) {
+          const auto number = number_of_iso_time(as, from.text());
+          return number ? write(as, value(*number)) : mismatch(as, from);
+        }
         if (!is_whole(from) || !has_unit_of(from, as)) return mismatch(as, from);
         if (as.kind == kind::int32 && !std::in_range<std::int32_t>(from.integer())) return mismatch(as, from);
         detail::append_zigzag(to_, from.integer());
