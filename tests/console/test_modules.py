@@ -77,3 +77,24 @@ class ModuleTest(BrowserTest):
         self.assertEqual(indented, list(cases.values()))
         self.assertEqual("".join(indented_deep.split()), deep)
         self.assertLess(len(indented_deep), 60 * len(deep))
+
+    def test_a_chart_has_the_largest_lines_in_steady_colours_and_leaves_gaps(self) -> None:
+        def result(sizes):
+            rows = [[f'"2026-01-31T12:0{minute}:00Z"', str(shop), str(size)]
+                    for shop, size in sizes.items() for minute in (0, 5)]
+            return {"columns": ["minute", "shop", "n"], "rows": rows}
+
+        first, second, widths = self.page.evaluate("""async (results) => {
+          const { chooseLines, findSeries } = await import(new URL("sql_chart.js", location.href));
+          const { bucketWidth } = await import(new URL("time_axis.js", location.href));
+          const colours = new Map();
+          const drawn = results.map((one) =>
+            Object.fromEntries(chooseLines(findSeries(one), colours).map(({ name, colour }) => [name, colour])));
+          const width = (minutes, query) => bucketWidth([0, minutes * 60000], (time) => time, query) / 60000;
+          return [...drawn, [width(5, "date_trunc('minute', t)"), width(10, "time_bucket(INTERVAL '5 minutes', t)"),
+                             width(7, "FROM v"), width(15, "FROM v")]];
+        }""", [result({shop: shop for shop in range(1, 10)}), result({0: 99} | {shop: shop for shop in range(1, 10)})])
+        self.assertEqual(list(first), [f"shop {shop}" for shop in range(2, 10)])
+        freed = first.pop("shop 2")
+        self.assertEqual(second, first | {"shop 0": freed})
+        self.assertEqual(widths, [1, 5, 1, 15])

@@ -8,7 +8,7 @@ moldau_test(sql.command KIND cli ${common} ${python} test_command test_fallback_
 set(record_tests test_where test_transform)
 # A sanitizer's own memory would exceed the console's limit for queries.
 if(NOT MOLDAU_SANITIZE)
-  list(APPEND record_tests test_console test_console_views)
+  list(APPEND record_tests test_console test_console_views test_record_counts)
 endif()
 moldau_test(sql.records KIND cli ${common} connectors moldau-view ${python} ${record_tests})
 moldau_test(sql.formats KIND cli ${common} ${python} test_histories test_untidy)

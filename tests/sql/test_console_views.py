@@ -119,6 +119,13 @@ class ConsoleViews(unittest.TestCase):
         self.follow("denied", "SELECT count(*) FROM listed")
         self.assertEqual(self.wait_for_error("denied")[0], 403)
 
+    def test_a_condition_that_always_fails_ends_its_search_early(self):
+        self.cluster.tool("produce", "in-words", stdin='{"word": "x"}\n' * 20_000)
+        for start in ("latest", "earliest"):
+            page = self.answer("records", topic="in-words", where="word::INT > 1", **{"from": start})
+            self.assertIn("couldn't be tested", page["warnings"][0])
+            self.assertLess(page["scanned"], 10_000)
+
     def test_one_user_leaves_places_for_the_others(self):
         self.addCleanup(wait_until, "the processes end", lambda: not child_processes(self.console.pid), SECONDS)
         for number in range(4):
@@ -186,7 +193,23 @@ class ConsoleViews(unittest.TestCase):
         self.assertEqual(self.worker.ask("GET", "/connectors/out-kept/config").json, stored)
         self.answer("connector/create", name="plain", config=config | {"connector.class": "MaterializedView"})
         for name in ("plain", "out-kept"):
+            self.worker.ask("DELETE", f"/connectors/{name}")
+
+    def test_a_views_form_and_its_replacement_tell_what_they_do_and_its_deletion_is_a_drop(self):
+        config = {"connector.class": "MaterializedView", "view.name": "out-own-top", "view.query": "SELEC oops"}
+        checked = self.answer("connector/validate", name="top", config=config)
+        self.assertEqual([one["name"] for one in checked["fields"] if one["errors"]], ["view.query"])
+        letters = "errors.deadletterqueue.topic.name"
+        query = TOTALS.format('"in-sales"')
+        self.create("out-own-base", query, properties=f"WITH ('errors.tolerance' = 'all', '{letters}' = 'out-letters')")
+        replacement = f"""CREATE OR REPLACE MATERIALIZED VIEW "out-own-base" WITH ('errors.tolerance' = 'all') AS {query}"""
+        self.assertEqual(self.answer("sql", query=replacement)["change"]["removed_properties"], [letters])
+        self.create("out-own-top", 'FROM "out-own-base"')
+        self.assertIn("out-own-top", self.answer("connector/delete", 400, name="out-own-base"))
+        for name in ("out-own-top", "out-own-base"):
             self.answer("connector/delete", name=name)
+            self.assertNotIn(f"_moldau-view-{name}", self.cluster.tool("topic", "list").out)
+            self.cluster.tool("topic", "delete", name)
 
     def test_a_views_error_is_hidden_from_a_user_who_may_not_read_its_state(self):
         self.produce("hidden", shop="SECRET", n=1)

@@ -22,6 +22,8 @@ namespace {
 /// Of records, of other lookups, of changes, of queries, and of each Connect cluster.
 constexpr std::size_t slow_requests_max = 8;
 constexpr std::int64_t cluster_change_timeout_ms = 30'000;
+constexpr std::chrono::seconds new_sample_timeout{2};
+constexpr std::chrono::milliseconds new_sample_check_interval{20};
 
 http::response final_response(result<http::response> outcome) {
   return outcome ? with_safety_headers(*std::move(outcome)) : error_response(outcome.error());
@@ -67,7 +69,7 @@ result<json> run_change(const action& one, const workspace& of, const parameters
 }  // namespace
 
 api::api(rt::world& home, const options& chosen, sessions& users, std::shared_ptr<workspace> shared)
-    : home_(home), options_(chosen), sessions_(users), shared_(std::move(shared)) {
+    : home_(home), options_(chosen), sessions_(users), shared_(std::move(shared)), sent_changes_(steady_ms()) {
   for (std::size_t id = 0; id < chosen.connect.size(); ++id) connect_.emplace_back(home, chosen, id);
 }
 
@@ -181,6 +183,23 @@ rt::task<http::response> api::run_slow(result<slow_request> request) {
   co_return response;
 }
 
+std::int64_t api::steady_ms() const {
+  return std::chrono::duration_cast<std::chrono::milliseconds>(home_.now().time_since_epoch()).count();
+}
+
+rt::task<void> api::refresh_samples(workspace& of, bool of_connect) {
+  const std::int64_t changed_ms = home_.wall_ms();
+  of.refresh();
+  for (connect_entry& entry : connect_) {
+    if (of_connect) entry.samples.refresh();
+  }
+  const auto is_old = [&](const connect_entry& entry) { return of_connect && entry.samples.is_older_than(changed_ms); };
+  const rt::time_point deadline = home_.now() + new_sample_timeout;
+  while ((of.cluster().is_older_than(changed_ms) || std::ranges::any_of(connect_, is_old)) && home_.now() < deadline) {
+    co_await home_.sleep_for(new_sample_check_interval);
+  }
+}
+
 void api::add_slow(http::server& to, http::method verb, std::string_view path, names known, preparation prepare) {
   add_route(to, verb, path, std::move(known),
             [this, prepare = std::move(prepare)](const http::request&, workspace& of, const parameters& given) {
@@ -200,7 +219,9 @@ void api::add_change(http::server& to, std::string_view path, names known, names
   add_route(to, http::method::post, path, known,
             [this, name, unlogged = std::move(unlogged), prepare = std::move(prepare)](
                 const http::request& request, workspace& of, const parameters& given) -> rt::task<http::response> {
+              if (auto repeated = sent_changes_.begin(request, steady_ms())) co_return *std::move(repeated);
               http::response response = co_await run_slow(prepare(of, given));
+              sent_changes_.finish(request, response, steady_ms());
               // A form validates as its user types.
               if (name == "connector/validate") co_return response;
               json line = {{"user", or_null(request.user)},
@@ -222,6 +243,8 @@ void api::add_change(http::server& to, std::string_view path, names known, names
                 add_audited_json(event, "parameters", logged);
                 if (line.contains("result")) add_audited_json(event, "result", body);
               });
+              const bool is_of_connect = name.starts_with("connector/") || name.starts_with("view/");
+              if (response.status == 200) co_await refresh_samples(of, is_of_connect);
               co_return response;
             });
 }

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "admin/console/actions.hpp"
+#include "admin/console/sent_changes.hpp"
 #include "admin/console/sessions.hpp"
 #include "admin/console/source.hpp"
 #include "admin/console/view_statements.hpp"
@@ -88,6 +89,9 @@ class api {
   void add_connect(http::server& to, http::method verb, std::string_view path, names known,
                    std::function<result<json>(connect_cluster&, const parameters&, const cluster_sample*)> call);
   rt::task<http::response> run_slow(result<slow_request> request);
+  /// Waits briefly for new samples, so that the pages show a change as soon as they have its response.
+  rt::task<void> refresh_samples(workspace& of, bool of_connect);
+  [[nodiscard]] std::int64_t steady_ms() const;
 
   [[nodiscard]] json status(const workspace& of) const;
   /// Empty for a user who may not see them.
@@ -98,6 +102,7 @@ class api {
   const options& options_;
   sessions& sessions_;
   const std::shared_ptr<workspace> shared_;
+  sent_changes sent_changes_;
   std::deque<connect_entry> connect_;
   std::size_t running_reads_ = 0;
   std::size_t running_lookups_ = 0;

@@ -36,6 +36,19 @@ result<void> check_may_change_connectors(const workspace& of) {
   return fail(errc::cluster_authorization_failed, "Changing a connector needs Alter on the cluster.");
 }
 
+/// A worker doesn't plan a view's query when it validates, so the console does, as it will for the saving.
+void add_view_error(const options& settings, const parameters& given, json& validation) {
+  const auto config = given.config();
+  if (!config || validation["error_count"] != 0) return;
+  const auto checked = check_view_connector(settings, *config);
+  if (checked) return;
+  for (json& field : validation["fields"]) {
+    if (field["name"] != "view.query") continue;
+    field["errors"].push_back(checked.error().message);
+    validation["error_count"] = 1;
+  }
+}
+
 }  // namespace
 
 api::connect_entry::connect_entry(rt::world& home, const options& chosen, std::size_t id)
@@ -78,23 +91,26 @@ void api::add_connect(http::server& to, http::method verb, std::string_view path
                       std::function<result<json>(connect_cluster&, const parameters&, const cluster_sample*)> call) {
   // A validation counts as a change: it makes the worker connect to any address in the configuration.
   const bool is_change = verb == http::method::post;
-  const bool stores_config = std::ranges::count(known, "config") > 0 && !path.ends_with("/validate");
+  const bool validates = path.ends_with("/validate");
+  const bool stores_config = std::ranges::count(known, "config") > 0 && !validates;
   known.emplace_back("connect");
-  auto prepare = [this, is_change, stores_config, call = std::move(call)](
+  auto prepare = [this, is_change, validates, stores_config, call = std::move(call)](
                      workspace& of, const parameters& given) -> result<slow_request> {
     if (connect_.empty()) return fail(errc::not_found, "The console was started without --connect.");
     MOLDAU_TRY(check_may_see_connectors(of));
     MOLDAU_TRY_ASSIGN(const std::int64_t id, given.number("connect", 0, std::ssize(connect_) - 1, 0));
     connect_entry& entry = connect_[static_cast<std::size_t>(id)];
     return slow_request{&entry.running,
-                        [&entry, &of, &given, &call, is_change, stores_config,
+                        [&entry, &of, &given, &call, is_change, validates, stores_config,
                          cluster = of.cluster().current()]() -> result<http::response> {
                           if (is_change) MOLDAU_TRY(check_may_change_connectors(of));
                           if (stores_config) {
                             MOLDAU_TRY_ASSIGN(const connector_config config, given.config());
                             MOLDAU_TRY(check_view_connector(of.settings(), config));
                           }
-                          return respond_with(call(entry.workers, given, cluster.get()));
+                          result<json> done = call(entry.workers, given, cluster.get());
+                          if (done && validates) add_view_error(of.settings(), given, *done);
+                          return respond_with(done);
                         }};
   };
   if (is_change) return add_change(to, path, std::move(known), {"config"}, std::move(prepare));
@@ -131,16 +147,25 @@ void api::add_connect_routes(http::server& to) {
 }
 
 void api::add_connect_changes(http::server& to) {
-  add_change(to, "/api/view/change",
-             {"statement", "name", "confirm", "sample_all", "skip_bad_records", "time_zone", "connect"}, {"statement"},
-             [this](workspace& of, const parameters& given) -> result<slow_request> {
-               const view_workers workers = find_view_workers(of, given);
-               if (workers.cluster == nullptr) return std::unexpected(workers.refusal);
-               return slow_request{&running_changes_, [&of, &given, workers]() -> result<http::response> {
-                                     MOLDAU_TRY(check_may_change_connectors(of));
-                                     return respond_with(change_view(of.settings(), workers, given));
-                                   }};
-             });
+  using view_change = result<json> (*)(const options&, const view_workers&, const parameters&);
+  const auto add_for_views = [&](std::string_view path, names known, view_change make) {
+    add_change(to, path, std::move(known), {"statement"},
+               [this, make](workspace& of, const parameters& given) -> result<slow_request> {
+                 const view_workers workers = find_view_workers(of, given);
+                 if (workers.cluster == nullptr) return std::unexpected(workers.refusal);
+                 return slow_request{&running_changes_, [&of, &given, workers, make]() -> result<http::response> {
+                                       MOLDAU_TRY(check_may_change_connectors(of));
+                                       return respond_with(make(of.settings(), workers, given));
+                                     }};
+               });
+  };
+  add_for_views("/api/view/change",
+                {"statement", "name", "confirm", "sample_all", "skip_bad_records", "time_zone", "connect"},
+                &change_view);
+  add_for_views("/api/connector/delete", {"name", "connect"},
+                [](const options& settings, const view_workers& workers, const parameters& given) {
+                  return delete_connector(settings, workers, given.text_or("name", ""));
+                });
   using change = std::function<result<json>(connect_cluster&, const std::string& name, const parameters&)>;
   const auto add = [&](const std::string& action, names known, const change& make) {
     known.emplace_back("name");
@@ -176,9 +201,6 @@ void api::add_connect_changes(http::server& to) {
       [](connect_cluster& workers, const std::string& name, const parameters& given) {
         return empty_object(workers.set_offset(name, given.text_or("partition", ""), given.text_or("offset", "")));
       });
-  add("delete", {}, [](connect_cluster& workers, const std::string& name, const parameters&) {
-    return empty_object(workers.change("DELETE", name, ""));
-  });
   add("restart", {"task", "only_failed"},
       [](connect_cluster& workers, const std::string& name, const parameters& given) -> result<json> {
         MOLDAU_TRY_ASSIGN(const std::int64_t task, given.number("task", 0, INT32_MAX, -1));

@@ -23,6 +23,7 @@ namespace {
 constexpr std::size_t json_check_bytes_max = 1024 * 1024;
 /// Decoded data can take this many times its bytes.
 constexpr std::size_t decoding_growth = 16;
+constexpr std::size_t origin_text_bytes_max = 2048;
 
 void set_row(const connect::typed_value& content, shown_field& out) {
   const connect::value row = records::readable_row(content);
@@ -87,6 +88,7 @@ json field_json(const std::optional<shown_field>& field) {
     out["row"] = {{"format", field->is_row_json ? "json" : "text"},
                   {"text", *field->row},
                   {"truncated", field->is_row_truncated}};
+    if (field->is_row_exact) out["row"]["exact"] = true;
   }
   if (field->schema_id) out["schema_id"] = *field->schema_id;
   if (!field->message.empty()) out["message"] = field->message;
@@ -113,14 +115,23 @@ std::size_t shown_record::size_bytes() const {
 
 json record_json(const shown_record& record) {
   json headers = json::array();
-  for (const auto& [name, value] : record.headers) headers.push_back({{"name", name}, {"value", field_json(value)}});
+  for (const auto& [name, value] : record.headers) {
+    headers.push_back({{"name", name}, {"value", field_json(value)}});
+    if (operations::describes_failure(name)) headers.back()["describes_failure"] = true;
+  }
+  json letter;
+  if (const auto& origin = record.origin) {
+    letter = {
+        {"topic", or_null(origin->topic)}, {"reason", or_null(origin->reason)}, {"is_reference", origin->is_reference}};
+  }
   return {{"partition", record.partition.value()},
           {"offset", exact(record.offset)},
           {"timestamp_ms", record.timestamp_ms == -1 ? json() : exact(record.timestamp_ms)},
           {"key", field_json(record.key)},
           {"value", field_json(record.value)},
           {"headers", std::move(headers)},
-          {"omitted_headers", record.omitted_headers}};
+          {"omitted_headers", record.omitted_headers},
+          {"dead_letter", std::move(letter)}};
 }
 
 record_decoder::record_decoder(settings chosen, const std::optional<schema::registry_client>& registry)
@@ -159,6 +170,11 @@ std::optional<shown_record> record_decoder::decode(partition_id partition, const
     }
   }
   if (!matches) return std::nullopt;
+  out.origin = operations::find_letter_origin(record);
+  if (out.origin) {
+    for (std::string* text : {&out.origin->topic, &out.origin->reason})
+      text->resize(front_of(*text, origin_text_bytes_max).size());
+  }
   return out;
 }
 
@@ -204,7 +220,8 @@ std::optional<shown_field> record_decoder::decode_part(const record_view& record
   matches = matches || search_.is_in_json(*out.row);
   out.is_row_truncated = out.row->size() > settings_.text_bytes_max;
   out.row = std::string(front_of(*out.row, settings_.text_bytes_max));
-  if (settings_.is_for_export) out.row.reset();
+  // An export has a row only beside the stored bytes.
+  if (settings_.is_for_export && (out.base64.empty() || out.is_row_truncated)) out.row.reset();
   return out;
 }
 
@@ -251,6 +268,9 @@ std::optional<std::string> record_decoder::decode_with_schema(const records::nam
     // JSON doesn't show unknown Protobuf fields, a sender's white space, or the bits of a NaN.
     std::string again;
     out.is_inexact = !parsed.from_json(*text, out.message, again) || again != as_text(found.payload);
+    again.clear();
+    out.is_row_exact =
+        out.row && out.is_row_json && parsed.from_json(*out.row, out.message, again) && again == as_text(found.payload);
   }
   return *std::move(text);
 }

@@ -11,6 +11,7 @@
 
 #include "admin/console/json.hpp"
 #include "admin/console/text_search.hpp"
+#include "admin/operations/letter_origin.hpp"
 #include "moldau/core/record.hpp"
 #include "moldau/schema/registry_client.hpp"
 
@@ -39,6 +40,8 @@ struct shown_field {
   bool is_guessed = false;
   /// Whether encoding its text gives other bytes. Only `checks_encoding` sets it.
   bool is_inexact = false;
+  /// Whether encoding its row gives the same bytes, so that a form can show that. Only `checks_encoding` sets it.
+  bool is_row_exact = false;
   /// For an export: the bytes of a number or of a decoded field.
   std::string base64 = {};
   bool is_hidden = false;
@@ -53,6 +56,8 @@ struct shown_record {
   std::optional<shown_field> value = {};
   std::vector<std::pair<std::string, std::optional<shown_field>>> headers = {};
   std::size_t omitted_headers = 0;
+  /// Only of a dead letter.
+  std::optional<operations::letter_origin> origin = {};
 
   /// An estimate of its memory.
   [[nodiscard]] std::size_t size_bytes() const;

@@ -52,7 +52,8 @@ class graph_builder {
   }
 
   /// Call after all connectors have been added.
-  graph finish() && {
+  graph finish(bool has_all_connectors) && {
+    if (has_all_connectors) report_deleted_input_views();
     for (const auto& [name, group] : cluster_.groups) {
       const bool has_edges = !group.inputs.empty() || !group.outputs.empty();
       if (has_edges && !sink_groups_.contains(name)) add_group(name, group);
@@ -82,10 +83,27 @@ class graph_builder {
 
   void add_view_inputs(const std::string& id, const std::string& name, bool has_failed) {
     state_topics_.insert(sql::view_state_topic(name));
+    view_nodes_[name] = id;
     const auto view = cluster_.views.find(name);
     if (view == cluster_.views.end()) return;
     if (std::string& state = out_.nodes.at(id).state; state == "RUNNING" && !view->second.is_loaded) state = "LOADING";
     for (const auto& [topic, input] : view->second.inputs) add_read(topic, id, input, has_failed);
+  }
+
+  /// A deleted view's topic may stay, so its readers notice nothing.
+  void report_deleted_input_views() {
+    for (const auto& [name, view] : cluster_.views) {
+      const auto node = view_nodes_.find(name);
+      if (node == view_nodes_.end()) continue;
+      for (const std::string& input : view.input_views) {
+        if (view_nodes_.contains(input)) continue;
+        out_.nodes.at(node->second)
+            .problems.push_back(
+                fmt::format("It reads the view '{}', which none of these workers runs any more.", input));
+        for (graph_edge& edge : out_.edges)
+          edge.has_trouble |= edge.from == "topic:" + input && edge.to == node->second;
+      }
+    }
   }
 
   void add_group(const std::string& name, const group_sample& group) {
@@ -135,6 +153,8 @@ class graph_builder {
   graph out_;
   std::set<std::string> sink_groups_;
   std::set<std::string> state_topics_;
+  /// The node of each view, by the view's name.
+  std::map<std::string, std::string> view_nodes_;
   std::map<std::string, std::size_t> writers_;
 };
 
@@ -165,7 +185,7 @@ graph build_graph(const cluster_sample& cluster, const connect_samples& connect)
     if (connect[i] == nullptr) continue;
     for (const connector_sample& connector : *connect[i]) builder.add_connector(i, connector);
   }
-  return std::move(builder).finish();
+  return std::move(builder).finish(std::ranges::count(connect, nullptr) == 0);
 }
 
 void narrow_graph(graph& whole, std::string_view text, std::size_t limit) {

@@ -7,22 +7,22 @@
 
 #include "admin/console/actions.hpp"
 #include "admin/console/sample.hpp"
+#include "admin/operations/group_offsets.hpp"
+#include "admin/operations/record_counts.hpp"
 
 namespace moldau::console {
 namespace {
-
-using partition_offsets = std::map<topic_partition, std::int64_t>;
 
 struct group_state {
   std::string name;
   bool is_share_group = false;
   std::size_t members = 0;
   /// Committed offsets, or a share group's start offsets.
-  partition_offsets offsets = {};
+  operations::group_commits offsets = {};
 
   [[nodiscard]] count offset_in(const topic_partition& partition) const {
     const auto found = offsets.find(partition);
-    return found == offsets.end() ? count() : found->second;
+    return found == offsets.end() ? count() : found->second.offset.value();
   }
 };
 
@@ -31,29 +31,19 @@ result<group_state> read_group(client::admin& admin, const parameters& given) {
   MOLDAU_TRY_ASSIGN(const auto all, admin.describe_groups({name}).get());
   MOLDAU_TRY_ASSIGN(const client::described_group described, result(all.at(name)));
   group_state out{.name = name, .is_share_group = described.type == "share", .members = described.members.size()};
-  if (!out.is_share_group) {
-    MOLDAU_TRY_ASSIGN(const auto committed, admin.group_offsets(name).get());
-    for (const auto& [partition, at] : committed) {
-      if (at.offset >= offset(0)) out.offsets[partition] = at.offset.value();
-    }
-    return out;
-  }
-  MOLDAU_TRY_ASSIGN(const auto shared, admin.share_group_offsets(name).get());
-  for (const auto& [partition, at] : shared) {
-    if (!at) return std::unexpected(at.error());
-    if (at->start) out.offsets[partition] = at->start->value();
-  }
+  MOLDAU_TRY_ASSIGN(
+      out.offsets, out.is_share_group ? operations::share_start_offsets(admin, name) : admin.group_offsets(name).get());
+  std::erase_if(out.offsets, [](const auto& one) { return one.second.offset < offset(0); });
   return out;
 }
 
-/// The partitions of the parameters `topic` and `partition`; by default those with an offset.
+/// The partitions of the parameters `topic` and `partition`; by default all of the group's topics.
 result<std::set<topic_partition>> chosen_partitions(client::admin& admin, const parameters& given,
                                                     const group_state& group) {
   std::set<topic_partition> out;
   if (!given.has("topic")) {
     if (given.has("partition")) return fail(errc::invalid_argument, "A partition needs a topic.");
-    for (const auto& [partition, at] : group.offsets) out.insert(partition);
-    return out;
+    return operations::list_group_partitions(admin, group.offsets);
   }
   MOLDAU_TRY_ASSIGN(const client::described_topic topic, describe_named_topic(admin, given, "topic"));
   MOLDAU_TRY_ASSIGN(const std::int64_t only, given.number("partition", 0, std::ssize(topic.partitions) - 1, -1));
@@ -63,55 +53,53 @@ result<std::set<topic_partition>> chosen_partitions(client::admin& admin, const 
   return out;
 }
 
-result<partition_offsets> offsets_at(client::admin& admin, const std::set<topic_partition>& partitions,
-                                     client::offset_spec when) {
-  std::map<topic_partition, client::offset_spec> wanted;
-  for (const topic_partition& one : partitions) wanted[one] = when;
-  MOLDAU_TRY_ASSIGN(const auto listed, admin.list_offsets(std::move(wanted)).get());
-  partition_offsets out;
-  for (const auto& [partition, found] : listed) {
-    if (!found) return std::unexpected(found.error());
-    out[partition] = found->offset.value();
-  }
-  return out;
-}
-
 result<json> preview_reset(const action_context& in, const parameters& given) {
+  using kind = operations::reset_target::kind;
   MOLDAU_TRY_ASSIGN(const std::string to, given.choice("to", {"earliest", "latest", "time", "offset", "shift"}));
+  const std::map<std::string, kind> kinds = {{"earliest", kind::earliest},
+                                             {"latest", kind::latest},
+                                             {"time", kind::time},
+                                             {"offset", kind::offset},
+                                             {"shift", kind::shift}};
   const bool has_value = to != "earliest" && to != "latest";
   MOLDAU_TRY_ASSIGN(const std::int64_t value,
                     given.number("value", to == "shift" ? -INT64_MAX : 0, INT64_MAX, has_value ? count() : count(0)));
   MOLDAU_TRY_ASSIGN(const group_state group, read_group(in.admin, given));
   MOLDAU_TRY_ASSIGN(const auto partitions, chosen_partitions(in.admin, given, group));
-  MOLDAU_TRY_ASSIGN(const auto starts, offsets_at(in.admin, partitions, client::offset_spec::earliest()));
-  MOLDAU_TRY_ASSIGN(const auto times, to == "time" ? offsets_at(in.admin, partitions, client::offset_spec::at(value))
-                                                   : partition_offsets());
-  MOLDAU_TRY_ASSIGN(const auto ends, offsets_at(in.admin, partitions, client::offset_spec::latest()));
+  MOLDAU_TRY_ASSIGN(const auto found,
+                    operations::find_reset_offsets(in.admin, {kinds.at(to), value}, partitions, group.offsets));
+  std::vector<operations::record_range> ranges;
+  for (const auto& [one, target] : found.targets) {
+    // Deleted records are neither skipped nor read again.
+    const std::int64_t from =
+        std::clamp(group.offset_in(one).value_or(0), found.starts.at(one).value(), found.ends.at(one).value());
+    ranges.push_back({one, std::min(from, target.value()), std::max(from, target.value())});
+  }
+  operations::gap_finder gaps(in.settings.consumer);
+  gaps.update(in.admin, ranges);
   json rows = json::array();
-  for (const topic_partition& one : partitions) {
-    const count from = group.offset_in(one);
-    const std::int64_t start = starts.at(one);
-    const std::int64_t end = std::max(ends.at(one), start);
-    if (to == "shift" && !from) continue;
-    std::int64_t target = to == "earliest" ? start : end;
-    if (to == "time" && times.at(one) >= 0) target = times.at(one);
-    if (to == "offset") target = value;
-    if (to == "shift") target = *from + std::min(value, end - *from);
+  std::int64_t skipped = 0;
+  std::int64_t repeated = 0;
+  for (const auto& [one, first, end] : ranges) {
+    const std::int64_t target = found.targets.at(one).value();
+    (target == end ? skipped : repeated) += operations::count_records(first, end, gaps.of(one).get());
     rows.push_back({{"topic", one.topic},
                     {"partition", one.partition.value()},
-                    {"from", exact(from)},
-                    {"to", exact(std::clamp(target, start, end))},
-                    {"start_offset", exact(start)},
-                    {"end_offset", exact(end)}});
+                    {"from", exact(group.offset_in(one))},
+                    {"to", exact(target)}});
   }
-  return json{{"members", group.members}, {"offsets", std::move(rows)}};
+  return json{{"members", group.members},
+              {"offsets", std::move(rows)},
+              {"skipped", skipped},
+              {"repeated", repeated},
+              {"warning", or_null(operations::plan_reset(group.name, group.offsets, found.targets).warning)}};
 }
 
 result<json> list_group_offsets(const action_context& in, const parameters& given) {
   MOLDAU_TRY_ASSIGN(const group_state group, read_group(in.admin, given));
   json rows = json::array();
   for (const auto& [one, at] : group.offsets) {
-    rows.push_back({{"topic", one.topic}, {"partition", one.partition.value()}, {"from", exact(at)}});
+    rows.push_back({{"topic", one.topic}, {"partition", one.partition.value()}, {"from", exact(at.offset.value())}});
   }
   return json{{"members", group.members}, {"offsets", std::move(rows)}};
 }
@@ -129,7 +117,6 @@ result<json> reset_group(const action_context& in, const parameters& given) {
   MOLDAU_TRY_ASSIGN(const auto rows, given.rows("offsets", {"topic", "partition", "from", "to"}));
   if (rows.empty()) return fail(errc::invalid_argument, "No offset is changed.");
   std::map<topic_partition, offset> starts;
-  std::map<topic_partition, client::committed_offset> commits;
   for (const parameters& row : rows) {
     MOLDAU_TRY_ASSIGN(const std::string topic, row.text("topic"));
     MOLDAU_TRY_ASSIGN(const std::int64_t number, row.number("partition", 0, INT32_MAX));
@@ -140,8 +127,8 @@ result<json> reset_group(const action_context& in, const parameters& given) {
       return fail(errc::already_exists, "The group's offsets have changed since the preview.");
     }
     starts[partition] = offset(to);
-    commits[partition] = {.offset = offset(to), .metadata = {}};
   }
+  operations::group_commits commits = operations::plan_reset(group.name, group.offsets, starts).commits;
   MOLDAU_TRY(require_all(group.is_share_group ? in.admin.alter_share_group_offsets(group.name, std::move(starts)).get()
                                               : in.admin.alter_group_offsets(group.name, std::move(commits)).get()));
   return json::object();
@@ -151,7 +138,8 @@ result<json> reset_group(const action_context& in, const parameters& given) {
 json lost_offsets(const group_state& group, const std::optional<std::string>& topic) {
   json out = json::object();
   for (const auto& [one, at] : group.offsets) {
-    if (topic.value_or(one.topic) == one.topic) out[one.topic][std::to_string(one.partition.value())] = exact(at);
+    if (topic.value_or(one.topic) == one.topic)
+      out[one.topic][std::to_string(one.partition.value())] = exact(at.offset.value());
   }
   return {{"deleted", std::move(out)}};
 }

@@ -1,11 +1,12 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <array>
 #include <utility>
 
 #include "admin/console/actions.hpp"
 #include "admin/console/encoder.hpp"
+#include "admin/operations/dead_letter.hpp"
+#include "admin/operations/letter_origin.hpp"
 #include "admin/operations/secrets.hpp"
 #include "admin/operations/service_topics.hpp"
 #include "admin/operations/setting_effects.hpp"
@@ -16,10 +17,6 @@ namespace moldau::console {
 namespace {
 
 using maybe_bytes = std::optional<std::string>;
-
-/// Of Connect, Streams and share groups.
-constexpr std::array<std::string_view, 3> dead_letter_prefixes = {"__connect.errors.", "__streams.errors.",
-                                                                  "__dlq.errors."};
 
 struct new_record {
   std::optional<partition_id> partition = {};
@@ -110,37 +107,41 @@ result<json> produce_record(const action_context& in, const parameters& given) {
   return check_and_write(in, given, topic, out);
 }
 
-struct dead_letter {
-  /// Without the headers that describe the failure.
-  new_record content;
-  /// Those headers by the rest of their names, such as "topic". Of several, the last counts.
-  std::map<std::string, std::string> facts = {};
-  bool is_of_share_group = false;
-};
-
-result<dead_letter> read_dead_letter(const action_context& in, const parameters& place) {
+/// The copy lacks the headers that describe a failure.
+result<new_record> copy_record(const record_view& record) {
+  if (operations::holds_connect_secrets(record))
+    return fail(errc::topic_authorization_failed, std::string(operations::connect_secrets_refusal));
   const auto copy_of = [](const std::optional<bytes_view>& bytes) {
     return bytes ? maybe_bytes(as_text(*bytes)) : std::nullopt;
   };
-  dead_letter out;
-  bool is_secret = false;
-  MOLDAU_TRY(in.records.read_one(place, [&](partition_id, const record_view& record) {
-    is_secret = operations::holds_connect_secrets(record);
-    out.content = {.key = copy_of(record.key), .value = copy_of(record.value)};
-    if (record.timestamp_ms >= 0) out.content.timestamp_ms = record.timestamp_ms;
-    for (const header_view& header : record.headers) {
-      const auto* prefix =
-          std::ranges::find_if(dead_letter_prefixes, [&](auto one) { return header.key.starts_with(one); });
-      if (prefix == dead_letter_prefixes.end()) {
-        out.content.headers.emplace_back(header.key, copy_of(header.value));
-      } else {
-        out.is_of_share_group = *prefix == dead_letter_prefixes.back();
-        out.facts[std::string(header.key.substr(prefix->size()))] = copy_of(header.value).value_or("");
-      }
-    }
-  }));
-  if (is_secret) return fail(errc::topic_authorization_failed, std::string(operations::connect_secrets_refusal));
+  new_record out{.key = copy_of(record.key), .value = copy_of(record.value)};
+  if (record.timestamp_ms >= 0) out.timestamp_ms = record.timestamp_ms;
+  for (const header_view& header : record.headers) {
+    if (!operations::describes_failure(header.key)) out.headers.emplace_back(header.key, copy_of(header.value));
+  }
   return out;
+}
+
+/// Reads the job of a share group's dead letter that has no copy of it, as `moldau group redrive` does.
+result<new_record> copy_job(const action_context& in, const record_view& letter) {
+  MOLDAU_TRY_ASSIGN(const operations::job_origin origin, operations::origin_of_dead_letter(letter));
+  const std::string& topic = origin.partition.topic;
+  MOLDAU_TRY_ASSIGN(const auto queue,
+                    describe_named_topic(in.admin, parameters(connector_config{{"topic", topic}}), "topic"));
+  config::topic_origin copied;
+  for (const client::config_entry& one : operations::try_topic_settings(in.admin, topic)) {
+    if (one.name == config::origin_property)
+      copied = config::topic_origin::parse(one.value.value_or("")).value_or(copied);
+  }
+  client::consumer_options reading = in.settings.consumer;
+  reading.offset_reset = client::offset_reset::none;
+  reading.isolation = client::isolation::read_uncommitted;
+  reading.allow_auto_create_topics = false;
+  operations::record_finder records(std::move(reading));
+  const auto job = records.find_job(letter, origin, queue.id, copied);
+  if (job) return copy_record(*job);
+  return fail(job.error().code == errc::not_found ? errc::invalid_argument : job.error().code,
+              "The dead letter can't be sent: " + job.error().message);
 }
 
 /// A part without an edit keeps its bytes.
@@ -158,40 +159,30 @@ result<void> apply_edits(const action_context& in, const parameters& given, cons
 
 result<json> resend_record(const action_context& in, const parameters& given) {
   MOLDAU_TRY_ASSIGN(const client::described_topic target, describe_named_topic(in.admin, given, "target"));
-  MOLDAU_TRY_ASSIGN(dead_letter letter, read_dead_letter(in, given));
-  const bool is_dead_letter = !letter.facts.empty();
-  const bool goes_back = is_dead_letter && letter.facts["topic"] == target.name;
-  if (goes_back && letter.facts.contains("store")) {
+  std::optional<operations::letter_origin> origin;
+  result<new_record> stored;
+  MOLDAU_TRY(in.records.read_one(given, [&](partition_id, const record_view& record) {
+    origin = operations::find_letter_origin(record);
+    stored = origin && origin->is_reference ? copy_job(in, record) : copy_record(record);
+  }));
+  MOLDAU_TRY_ASSIGN(new_record copy, std::move(stored));
+  const bool goes_back = origin && origin->topic == target.name;
+  const bool stays = given.text_or("topic", "") == target.name;
+  if (goes_back && origin->is_from_store) {
     return fail(errc::invalid_argument,
                 "This dead letter is a result from a Streams store, not a record of that topic.");
   }
-  // A share group's dead letter has no copy of its job by default, and would become a tombstone.
-  if (letter.is_of_share_group && !letter.content.key && !letter.content.value) {
-    const parameters place({{"topic", letter.facts["topic"]},
-                            {"partition", letter.facts["partition"]},
-                            {"offset", letter.facts["offset"]}});
-    auto original = read_dead_letter(in, place);
-    if (!original) {
-      return fail(original.error().code, "The dead letter has no copy of its record, and the original can't be read: " +
-                                             original.error().message);
-    }
-    if (original->content.timestamp_ms > letter.content.timestamp_ms) {
-      return fail(errc::invalid_argument,
-                  "The dead letter has no copy of its record, and the record at that offset is newer than it.");
-    }
-    letter.content = std::move(original->content);
+  if (origin && stays && !goes_back) {
+    return fail(errc::invalid_argument, "This record is a dead letter: send it to the topic that it came from.");
   }
   // Retention counts from the timestamp, so an old record could be deleted before anybody reads it.
   MOLDAU_TRY_ASSIGN(const std::string timestamp, given.choice("timestamp", {"now", "keep"}));
-  if (timestamp == "now") letter.content.timestamp_ms.reset();
-  new_record& copy = letter.content;
+  if (timestamp == "now") copy.timestamp_ms.reset();
   const maybe_bytes stored_key = copy.key;
   MOLDAU_TRY(apply_edits(in, given, target.name, copy));
   // Producers differ in how they hash keys. A key in a second partition would outlive its tombstone.
-  const std::string place = goes_back                                   ? letter.facts["partition"]
-                            : given.text_or("topic", "") == target.name ? given.text_or("partition", "")
-                                                                        : "";
-  const auto partition = connect::detail::parse<std::int32_t>(place).value_or(-1);
+  const std::int32_t own = connect::detail::parse<std::int32_t>(given.text_or("partition", "")).value_or(-1);
+  const std::int32_t partition = goes_back ? origin->partition.value_or(-1) : stays ? own : -1;
   if (copy.key == stored_key && partition >= 0 && partition < std::ssize(target.partitions)) {
     copy.partition = partition_id(partition);
   }

@@ -19,6 +19,8 @@ namespace moldau::console {
 namespace {
 
 constexpr std::chrono::milliseconds poll_timeout{100};
+/// A condition that fails for every record is a mistake, which the user should see soon.
+constexpr std::int64_t failing_search_timeout_ms = 1000;
 constexpr std::int64_t page_records_max = 500;
 constexpr std::size_t filter_bytes_max = 1024;
 /// A page is copied several times on its way out, and eight may be built at once.
@@ -51,7 +53,7 @@ class topic_reader {
     MOLDAU_TRY(consumer_->assign(std::move(positions)).get());
     while (!open.empty() && !handlers.should_stop()) {
       MOLDAU_TRY_ASSIGN(const client::polled polled, consumer_->poll(poll_timeout).get());
-      if (where_ != nullptr) MOLDAU_TRY(where_->evaluate(polled.batches, ranges));
+      if (where_ != nullptr) MOLDAU_TRY(where_->begin_poll(polled.batches, ranges));
       for (const client::record_batch& batch : polled.batches) {
         if (!take_batch(batch, ranges.at(batch.partition()), handlers)) return {};
       }
@@ -332,15 +334,24 @@ result<json> record_browser::list(const parameters& given) const {
   std::optional<record_where> where;
   if (given.has("where")) {
     where.emplace(given.text_or("where", ""), given.text_or("time_zone", ""), shown, options_.registry());
-    shown.accepts = [&](const record_view& record) { return where->accepts(record); };
   }
+  // Timestamps needn't grow with offsets, so older records may follow the first one of that time.
+  MOLDAU_TRY_ASSIGN(const std::int64_t since_ms, given.number("time_ms", 0, INT64_MAX, INT64_MIN));
+  shown.accepts = [&](const record_view& record) {
+    return (!start.is_forwards || record.timestamp_ms >= since_ms) && (!where || where->accepts(record));
+  };
   record_decoder decoder(std::move(shown), options_.registry());
   topic_reader reader(options_.consumer, selection.topic, where ? &*where : nullptr);
   const range_reader read = std::bind_front(&topic_reader::read, &reader);
-  const std::int64_t deadline_ms = now_ms_() + options_.consumer.client.api_timeout_ms;
-  limits.is_late = [&] { return now_ms_() >= deadline_ms; };
+  const std::int64_t began_ms = now_ms_();
+  limits.is_late = [&] {
+    if (where && !where->state()) return true;
+    const bool is_failing = where && where->always_fails();
+    return now_ms_() - began_ms >= (is_failing ? failing_search_timeout_ms : options_.consumer.client.api_timeout_ms);
+  };
   const auto scan = start.is_forwards ? &scan_forwards : &scan_backwards;
   MOLDAU_TRY_ASSIGN(const scan_result page, scan(selection.readable, read, decoder, limits));
+  if (where) MOLDAU_TRY(where->state());
   if (is_whole == "true") MOLDAU_TRY(check_exported_whole(page));
   if (!decoder.warning().empty()) selection.warnings.push_back(decoder.warning());
   if (where) where->add_warnings(selection.warnings);

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "admin/operations/connectors.hpp"
+#include "admin/operations/offset_ranges.hpp"
 #include "moldau/client/admin.hpp"
 
 /// The state of the cluster and of Connect at one moment. A published sample is immutable. Unknown numbers are empty.
@@ -44,6 +45,8 @@ struct partition_sample {
   /// Of a tiered partition.
   count remote_bytes = {};
   count upload_lag_bytes = {};
+  /// The offsets without a record, as far as they are known; may be null.
+  std::shared_ptr<const operations::offset_ranges> gaps = {};
 };
 
 struct topic_sample {
@@ -75,6 +78,8 @@ struct group_input {
   count lag = {};
   rate_meter rate = {};
   bool is_stalled = false;
+  /// When its offsets last moved forward.
+  count moved_ms = {};
 };
 
 enum class group_kind : unsigned char { consumer, streams, share, other };
@@ -99,6 +104,8 @@ struct group_sample {
 struct view_sample {
   /// The offsets that it has read are the inputs' `committed` ones.
   std::map<std::string, group_input> inputs = {};
+  /// The inputs that are views themselves.
+  std::set<std::string> input_views = {};
   /// Whether it has had its first result.
   bool is_loaded = false;
   /// The state topic's id and the sum of its end offsets. While they stay, so does the commit.

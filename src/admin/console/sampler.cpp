@@ -13,6 +13,7 @@
 #include "admin/operations/quorum.hpp"
 #include "admin/operations/rebalances.hpp"
 #include "moldau/client/admin.hpp"
+#include "sql/query/view_status.hpp"
 
 namespace moldau::console {
 namespace {
@@ -187,7 +188,8 @@ cluster_sampler::cluster_sampler(const options& chosen, std::function<std::int64
       now_ms_(std::move(now_ms)),
       admin_(std::move(brokers)),
       controller_admin_(std::move(controller)),
-      views_(chosen.consumer) {}
+      views_(chosen.consumer),
+      gaps_(chosen.consumer) {}
 
 result<cluster_sampler> cluster_sampler::make(const options& chosen, std::function<std::int64_t()> now_ms) {
   MOLDAU_TRY_ASSIGN(client::admin brokers, client::admin::make(chosen.consumer.client));
@@ -230,6 +232,7 @@ result<cluster_sample> cluster_sampler::take(const cluster_sample& before) {
   add_unread_partitions(out);
   read_transactions(out);
   views_.add_views(admin_, out, before);
+  find_gaps(out, before);
 
   const auto described_quorum = quorum.get();
   add_quorum(out, described_quorum);
@@ -379,6 +382,35 @@ void cluster_sampler::read_offsets(cluster_sample& out) {
   auto pending_starts = admin_.list_offsets(std::move(starts));
   store(pending_ends.get(), &partition_sample::end_offset);
   store(pending_starts.get(), &partition_sample::start_offset);
+}
+
+void cluster_sampler::find_gaps(cluster_sample& out, const cluster_sample& before) {
+  for (const auto& [name, topic] : before.topics) {
+    const auto now = out.topics.find(name);
+    if (now == out.topics.end() || now->second.id != topic.id) gaps_.forget(name);
+  }
+  std::set<std::string> state_topics;
+  for (const auto& [name, view] : out.views) state_topics.insert(sql::view_state_topic(name));
+  std::vector<operations::record_range> ranges;
+  for (const auto& [name, topic] : out.topics) {
+    if (topic.is_internal || state_topics.contains(name)) continue;
+    for (const auto& [id, partition] : topic.partitions) {
+      if (partition.start_offset && partition.end_offset)
+        ranges.push_back({{name, id}, *partition.start_offset, *partition.end_offset});
+    }
+  }
+  for (const auto& [id, group] : out.groups) {
+    for (const auto& [name, input] : group.inputs) {
+      for (const auto& [number, position] : input.partitions) {
+        const partition_sample* const partition = find_partition(out, {name, number});
+        if (partition != nullptr && partition->start_offset && partition->end_offset &&
+            position.committed > partition->start_offset)
+          ranges.push_back({{name, number}, *position.committed, *partition->end_offset});
+      }
+    }
+  }
+  gaps_.update(admin_, ranges);
+  for (const operations::record_range& one : ranges) find_partition(out, one.partition)->gaps = gaps_.of(one.partition);
 }
 
 /// The open transactions of an exactly-once application show where it writes.

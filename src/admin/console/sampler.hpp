@@ -8,6 +8,7 @@
 #include "admin/console/options.hpp"
 #include "admin/console/sample.hpp"
 #include "admin/console/view_sampler.hpp"
+#include "admin/operations/record_counts.hpp"
 #include "admin/operations/risks.hpp"
 #include "moldau/client/admin.hpp"
 
@@ -33,6 +34,7 @@ class cluster_sampler {
   void read_commits(cluster_sample& out);
   void read_share_offsets(cluster_sample& out);
   void read_offsets(cluster_sample& out);
+  void find_gaps(cluster_sample& out, const cluster_sample& before);
   void read_transactions(cluster_sample& out);
   void add_quorum(cluster_sample& out, const result<client::described_quorum>& quorum) const;
   void judge_brokers(cluster_sample& out,
@@ -46,6 +48,7 @@ class cluster_sampler {
   /// Has its own connections: a broker holds a request for a missing controller, and all requests behind it.
   client::admin controller_admin_;
   view_sampler views_;
+  operations::gap_finder gaps_;
   /// These take many requests, so several samples share them while the nodes stay as they were.
   operations::cluster_risks risks_;
   operations::cluster_outline risks_outline_;

@@ -17,13 +17,24 @@ using match_lists = std::map<partition_id, std::deque<shown_record>>;
 struct scan_usage {
   std::size_t records = 0;
   std::size_t bytes = 0;
+  std::map<partition_id, std::vector<std::int64_t>> offsets;
 
-  void add(const record_view& record) {
+  void add(partition_id partition, const record_view& record) {
+    offsets[partition].push_back(record.offset.value());
     ++records;
     bytes += record.key.value_or(bytes_view()).size() + record.value.value_or(bytes_view()).size();
     for (const header_view& header : record.headers) {
       bytes += header.key.size() + header.value.value_or(bytes_view()).size();
     }
+  }
+  /// The records that were read within the partitions' final ranges.
+  [[nodiscard]] std::size_t count_passed(const scanned_partitions& partitions) const {
+    std::size_t out = 0;
+    for (const auto& [id, read] : offsets) {
+      const scanned_partition& range = partitions.at(id);
+      for (const std::int64_t at : read) out += at >= range.from && at < range.to ? 1 : 0;
+    }
+    return out;
   }
   [[nodiscard]] bool exceeds(const scan_limits& limits, std::size_t factor) const {
     return records >= limits.records * factor || bytes >= limits.bytes * factor;
@@ -78,12 +89,12 @@ class backward_scan {
     }
     out.records = take_page(matches_, limits_.matches, false);
     std::ranges::reverse(out.records);
-    out.scanned = usage_.records;
     bool is_at_start = true;
     for (auto& [id, partition] : partitions_) {
       if (!matches_[id].empty()) partition.from = matches_[id].front().offset + 1;
       is_at_start = is_at_start && partition.from <= partition.start_offset;
     }
+    out.scanned = usage_.count_passed(partitions_);
     if (is_at_start) out.stopped = "end";
     return out;
   }
@@ -138,7 +149,7 @@ class backward_scan {
     match_lists found;
     std::map<partition_id, std::int64_t> first_ms;
     const auto on_record = [&](partition_id id, const record_view& record) {
-      usage_.add(record);
+      usage_.add(id, record);
       first_ms.try_emplace(id, record.timestamp_ms);
       auto shown = decoder_.decode(id, record);
       has_rejected_ = has_rejected_ || !shown;
@@ -182,7 +193,7 @@ result<scan_result> scan_forwards(scanned_partitions& partitions, const range_re
   std::size_t kept_bytes = 0;
   match_lists matches;
   const auto on_record = [&](partition_id id, const record_view& record) {
-    usage.add(record);
+    usage.add(id, record);
     auto shown = decoder.decode(id, record);
     if (!shown) return true;
     kept_bytes += shown->size_bytes();
@@ -192,7 +203,7 @@ result<scan_result> scan_forwards(scanned_partitions& partitions, const range_re
   const auto is_full = [&] { return usage.exceeds(limits, 1) || kept_bytes >= limits.kept_bytes; };
   if (!ranges.empty()) MOLDAU_TRY(read(ranges, {on_record, [&] { return is_full() || limits.is_late(); }}));
 
-  scan_result out{.records = take_page(matches, limits.matches, true), .scanned = usage.records};
+  scan_result out{.records = take_page(matches, limits.matches, true)};
   bool is_cut_short = false;
   for (const auto& [id, range] : ranges) {
     scanned_partition& partition = partitions.at(id);
@@ -200,6 +211,7 @@ result<scan_result> scan_forwards(scanned_partitions& partitions, const range_re
     if (partition.to < partition.end_offset) out.stopped = "limit";
     is_cut_short = is_cut_short || range.next < range.stop;
   }
+  out.scanned = usage.count_passed(partitions);
   if (is_cut_short) out.stopped = is_full() ? "scan_limit" : "time_limit";
   return out;
 }

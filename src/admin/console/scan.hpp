@@ -53,6 +53,7 @@ struct scan_limits {
 struct scan_result {
   /// Each partition's in the order of their offsets, and merged by timestamp.
   std::vector<shown_record> records = {};
+  /// The records that the page has passed. The next page reads the others again.
   std::size_t scanned = 0;
   /// "end", "limit", "scan_limit" or "time_limit".
   const char* stopped = "end";

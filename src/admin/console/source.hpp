@@ -37,6 +37,7 @@ class sampled_source {
       publish(std::move(taken));
       // A large cluster is sampled at most a fifth of the time. One slow sample, or a failure, doesn't count.
       const rt::duration pause = failure_ ? rt::duration(0) : 4 * std::min(took, std::exchange(took_before, took));
+      if (std::exchange(is_outdated_, false)) continue;
       rt::completion<bool> woken;
       wake_ = &woken;
       const auto wait = std::max<rt::duration>(interval_, std::min<rt::duration>(pause, std::chrono::seconds(15)));
@@ -47,6 +48,16 @@ class sampled_source {
   void stop() {
     is_stopping_ = true;
     wake();
+  }
+
+  /// Takes the next sample at once, because the data has changed.
+  void refresh() {
+    is_outdated_ = began_.has_value();
+    wake();
+  }
+  /// Whether the last sample began before that time, and a newer one can be expected.
+  [[nodiscard]] bool is_older_than(std::int64_t wall_ms) const {
+    return !is_stopping_ && !failure_ && sampled_ms_ && *sampled_ms_ < wall_ms;
   }
 
   /// Null before the first sample and after a failure: old data must not pass for current.
@@ -85,6 +96,8 @@ class sampled_source {
   std::int64_t began_wall_ms_ = 0;
   rt::completion<bool>* wake_ = nullptr;
   bool is_stopping_ = false;
+  /// The sample under way may have missed a change.
+  bool is_outdated_ = false;
 };
 
 }  // namespace moldau::console

@@ -7,8 +7,10 @@
 
 #include "admin/console/actions.hpp"
 #include "admin/console/sample.hpp"
+#include "admin/operations/record_counts.hpp"
 #include "admin/operations/service_topics.hpp"
 #include "admin/operations/setting_effects.hpp"
+#include "admin/operations/units.hpp"
 
 namespace moldau::console {
 namespace {
@@ -36,18 +38,20 @@ result<json> preview_topic(const action_context& in, const parameters& given) {
   };
   MOLDAU_TRY_ASSIGN(const auto starts, offsets_at(client::offset_spec::earliest()));
   MOLDAU_TRY_ASSIGN(const auto ends, offsets_at(client::offset_spec::latest()));
-  count records = 0;
+  std::vector<operations::record_range> ranges;
   json rows = json::array();
   for (const client::described_partition& one : topic.partitions) {
     const auto start = starts.find({topic.name, one.id});
     const auto end = ends.find({topic.name, one.id});
-    if (start == starts.end() || end == ends.end() || !start->second || !end->second) {
-      records.reset();
-      continue;
-    }
-    records = sum(records, std::max<std::int64_t>(end->second->offset - start->second->offset, 0));
+    if (start == starts.end() || end == ends.end() || !start->second || !end->second) continue;
+    ranges.push_back({end->first, start->second->offset.value(), end->second->offset.value()});
     rows.push_back({{"partition", one.id.value()}, {"offset", exact(end->second->offset.value())}});
   }
+  operations::gap_finder gaps(in.settings.consumer);
+  gaps.update(in.admin, ranges);
+  count records = ranges.size() == topic.partitions.size() ? count(0) : std::nullopt;
+  for (const operations::record_range& one : ranges)
+    records = sum(records, operations::count_records(one.first, one.end, gaps.of(one.partition).get()));
   return json{{"id", topic.id.to_string()},
               {"partitions", topic.partitions.size()},
               {"records", or_null(records)},
@@ -62,6 +66,7 @@ result<json> create_topic(const action_context& in, const parameters& given) {
   topic.partitions = static_cast<std::int32_t>(partitions);
   topic.replication_factor = static_cast<std::int16_t>(replicas);
   topic.configs = given.config().value_or(connector_config());
+  operations::convert_units(topic.configs);
   MOLDAU_TRY(require_all(in.admin.create_topics({std::move(topic)}).get()));
   return json::object();
 }
@@ -70,9 +75,9 @@ result<json> create_topic(const action_context& in, const parameters& given) {
 result<json> configure_topic(const action_context& in, const parameters& given) {
   MOLDAU_TRY_ASSIGN(const std::string name, given.text("name"));
   std::vector<client::config_change> changes;
-  for (const auto& [setting, value] : given.config().value_or(connector_config())) {
-    changes.push_back({.name = setting, .value = value});
-  }
+  connector_config typed = given.config().value_or(connector_config());
+  operations::convert_units(typed);
+  for (const auto& [setting, value] : typed) changes.push_back({.name = setting, .value = value});
   MOLDAU_TRY_ASSIGN(const std::vector<std::string> to_reset, given.texts("reset"));
   for (const std::string& setting : to_reset) {
     changes.push_back({.name = setting, .what = client::config_change::operation::remove});

@@ -6,6 +6,8 @@
 #include <array>
 #include <string_view>
 
+#include "admin/operations/record_counts.hpp"
+
 namespace moldau::console {
 namespace {
 
@@ -25,14 +27,15 @@ const typename Map::mapped_type& find_or_empty(const Map& in, const typename Map
 }
 
 /// Unknown after a step back, such as a reset of offsets.
-count growth(count now, count before) {
-  return now && before && *now >= *before ? count(*now - *before) : std::nullopt;
+count growth(count now, count before, const partition_sample& of) {
+  return now && before && *now >= *before ? count(operations::count_records(*before, *now, of.gaps.get()))
+                                          : std::nullopt;
 }
 
 void measure_topic(topic_sample& now, const topic_sample& before, std::int64_t elapsed_ms) {
   count written = now.id == before.id ? count(0) : std::nullopt;
   for (const auto& [id, partition] : now.partitions) {
-    written = sum(written, growth(partition.end_offset, find_or_empty(before.partitions, id).end_offset));
+    written = sum(written, growth(partition.end_offset, find_or_empty(before.partitions, id).end_offset, partition));
   }
   now.rate = before.rate;
   now.rate.add(written, elapsed_ms);
@@ -43,7 +46,7 @@ bool is_stalled(const group_position& position, bool has_members, std::int64_t n
   const std::int64_t waited_ms = now_ms - position.waiting_since_ms;
   // Without a commit the position is unknown, but records that have arrived since must lie ahead of it.
   if (!position.committed) return position.end_offset > position.end_offset_then && waited_ms >= stall_timeout_ms;
-  // A transaction's marker leaves a lag of one.
+  // A transaction's marker leaves a lag of one for a user who may not read the topic.
   if (position.lag.value_or(0) <= 1) return false;
   // Offsets stay behind when a group unsubscribes from a topic, or is retired together with its producers.
   if (has_members) return !position.member.empty() && waited_ms >= stall_timeout_ms;
@@ -51,15 +54,12 @@ bool is_stalled(const group_position& position, bool has_members, std::int64_t n
 }
 
 void measure_position(group_position& now, const group_position& before, const partition_sample& partition,
-                      std::int64_t now_ms) {
+                      bool knows_commits, std::int64_t now_ms) {
   now.end_offset = partition.end_offset;
   if (now.share_lag) {
     now.lag = now.share_lag;
-  } else if (now.end_offset && now.committed) {
-    // Deleted records no longer wait.
-    now.lag = std::max<std::int64_t>(*now.end_offset - std::max(*now.committed, partition.start_offset.value_or(0)), 0);
-  } else if (now.is_unread) {
-    now.lag = growth(now.end_offset, partition.start_offset);
+  } else if (now.committed || knows_commits) {
+    now.lag = operations::count_lag(now.committed, partition.start_offset, now.end_offset, partition.gaps.get());
   } else if (now.end_offset && now.end_offset == partition.start_offset) {
     now.lag = 0;
   }
@@ -70,19 +70,24 @@ void measure_position(group_position& now, const group_position& before, const p
 }
 
 void measure_input(group_input& now, const group_input& before, const topic_sample& topic, bool has_members,
-                   std::int64_t now_ms, std::int64_t elapsed_ms) {
+                   bool knows_commits, std::int64_t now_ms, std::int64_t elapsed_ms) {
   now.lag = 0;
   count read = 0;
   bool has_commit = false;
   for (auto& [id, position] : now.partitions) {
     const group_position& earlier = find_or_empty(before.partitions, id);
-    measure_position(position, earlier, find_or_empty(topic.partitions, id), now_ms);
+    const partition_sample& partition = find_or_empty(topic.partitions, id);
+    measure_position(position, earlier, partition, knows_commits, now_ms);
     now.is_stalled = now.is_stalled || is_stalled(position, has_members, now_ms);
     now.lag = sum(now.lag, position.lag);
     if (!position.committed) continue;
     has_commit = true;
-    read = sum(read, growth(position.committed, earlier.committed));
+    read = sum(read, growth(position.committed, earlier.committed, partition));
   }
+  now.moved_ms = read > 0 ? now_ms : before.moved_ms;
+  // Without members, a single step is a reset. Consumers that assign partitions themselves keep committing.
+  const bool was_moving = before.moved_ms && now_ms - *before.moved_ms <= memberless_stall_timeout_ms;
+  if (read > 0 && !has_members && !was_moving) read = 0;
   now.rate = before.rate;
   now.rate.add(has_commit || now.lag == 0 ? read : std::nullopt, elapsed_ms);
 }
@@ -93,7 +98,7 @@ void measure_group(group_sample& now, const group_sample& before, const cluster_
   bool is_first = true;
   for (auto& [topic, input] : now.inputs) {
     measure_input(input, find_or_empty(before.inputs, topic), find_or_empty(cluster.topics, topic), has_members,
-                  cluster.taken_ms, elapsed_ms);
+                  now.has_offsets && now.kind != group_kind::share, cluster.taken_ms, elapsed_ms);
     input.is_stalled = input.is_stalled && now.has_offsets;
     if (input.is_stalled) {
       now.problems.push_back(has_members
@@ -118,7 +123,7 @@ void measure_view(view_sample& now, const view_sample& before, const cluster_sam
     const topic_sample& topic = find_or_empty(cluster.topics, name);
     for (const auto& [id, partition] : topic.partitions)
       input.partitions.try_emplace(id, group_position{.is_unread = true});
-    measure_input(input, find_or_empty(before.inputs, name), topic, true, cluster.taken_ms, elapsed_ms);
+    measure_input(input, find_or_empty(before.inputs, name), topic, true, true, cluster.taken_ms, elapsed_ms);
     input.is_stalled = false;
   }
 }

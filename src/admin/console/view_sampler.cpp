@@ -15,7 +15,10 @@ constexpr std::int64_t denied_view_pause_ms = 30'000;
 
 view_sample sample_stored_view(const views::stored_view& stored) {
   view_sample out{.is_loaded = stored.progress.is_loaded};
-  for (const views::input_topic& input : stored.definition.inputs) out.inputs.try_emplace(input.name);
+  for (const views::input_topic& input : stored.definition.inputs) {
+    out.inputs.try_emplace(input.name);
+    if (input.is_view) out.input_views.insert(input.name);
+  }
   for (const auto& [which, read] : stored.progress.read)
     out.inputs[which.topic].partitions[which.partition].committed = read.value();
   return out;

@@ -15,6 +15,7 @@
 #include "admin/console/query_rows.hpp"
 #include "admin/console/view_rights.hpp"
 #include "admin/operations/secrets.hpp"
+#include "admin/operations/view_class.hpp"
 #include "sql/views/statements/view_commands.hpp"
 
 namespace moldau::console {
@@ -104,6 +105,23 @@ bool changes_view(const views::view_statement& statement) {
   return statement.kind == view_verb::create || statement.kind == view_verb::drop;
 }
 
+/// The properties of the existing view that a replacement doesn't repeat, and that it therefore removes.
+result<std::vector<std::string>> list_removed_properties(const view_workers& workers,
+                                                         const views::view_statement& statement,
+                                                         bool skips_bad_records) {
+  const views::view_connectors connectors(workers.address, std::bind_front(&call_view_workers, std::cref(workers)));
+  MOLDAU_TRY_ASSIGN(const auto before, connectors.find(statement.name));
+  std::vector<std::string> out;
+  if (!before) return out;
+  for (const auto& [name, value] : before->config) {
+    const bool is_kept = name == "name" || name == "connector.class" || name == "schema.registry.url" ||
+                         name.starts_with("view.") || name.contains(".override.") ||
+                         (name == "errors.tolerance" && skips_bad_records);
+    if (!is_kept && !statement.properties.contains(name)) out.push_back(name);
+  }
+  return out;
+}
+
 result<views::view_statement> parse_page_statement(const std::string& text) {
   auto parsed = views::parse_view_statement(text);
   if (!parsed) parsed.error().message = to_page_message(parsed.error().message);
@@ -135,9 +153,32 @@ result<json> answer_view_statement(const options& settings, const view_workers& 
     return fail(errc::cluster_authorization_failed, "The console was started with --read-only, so it changes no view.");
   if (workers.cluster == nullptr) return std::unexpected(workers.refusal);
   const char* const verb = statement.kind == view_verb::drop ? "drop" : statement.replaces ? "replace" : "create";
-  return json{
-      {"change",
-       {{"verb", verb}, {"name", statement.name}, {"deletes_topic", statement.deletes_topic}, {"statement", text}}}};
+  json change = {
+      {"verb", verb}, {"name", statement.name}, {"deletes_topic", statement.deletes_topic}, {"statement", text}};
+  if (statement.replaces) {
+    MOLDAU_TRY_ASSIGN(change["removed_properties"],
+                      list_removed_properties(workers, statement, given.text_or("skip_bad_records", "") == "true"));
+  }
+  return json{{"change", std::move(change)}};
+}
+
+result<json> delete_connector(const options& settings, const view_workers& workers, const std::string& name) {
+  MOLDAU_TRY_ASSIGN(const json described, workers.cluster->describe(name));
+  const json& config = member(described, "config");
+  const std::string view = text_member(config, "view.name");
+  if (operations::is_view_class(text_member(config, "connector.class"))) {
+    MOLDAU_TRY_ASSIGN(const operations::connect_sample all, workers.cluster->take_sample());
+    // If a second connector names the view by mistake, the state stays for the other one.
+    const auto runs_view = [&](const operations::connector_sample& one) {
+      return operations::is_view_class(one.class_name) && one.topics.contains(view);
+    };
+    if (std::ranges::count_if(all, runs_view) == 1 && !view.empty() && !view.contains("${")) {
+      MOLDAU_TRY(run_as_user(settings, workers, {.kind = view_verb::drop, .name = view}, {}, {}));
+      return json::object();
+    }
+  }
+  MOLDAU_TRY(workers.cluster->change("DELETE", name, ""));
+  return json::object();
 }
 
 result<json> change_view(const options& settings, const view_workers& workers, const parameters& given) {

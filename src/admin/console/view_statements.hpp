@@ -31,4 +31,8 @@ struct view_workers {
 /// Runs the `CREATE` or `DROP` in the parameter `statement`. The caller checks the right to change connectors.
 [[nodiscard]] result<json> change_view(const options& settings, const view_workers& workers, const parameters& given);
 
+/// Deletes a connector. A view's connector is dropped as by the statement, with its checks and with its state.
+[[nodiscard]] result<json> delete_connector(const options& settings, const view_workers& workers,
+                                            const std::string& name);
+
 }  // namespace moldau::console

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "admin/operations/connect_cluster.hpp"
+#include "admin/operations/record_counts.hpp"
 
 namespace moldau::console {
 namespace {
@@ -104,7 +105,7 @@ count records_in(const topic_sample& topic) {
   std::int64_t records = 0;
   for (const auto& [id, partition] : topic.partitions) {
     if (!partition.start_offset || !partition.end_offset) return std::nullopt;
-    records += std::max<std::int64_t>(*partition.end_offset - *partition.start_offset, 0);
+    records += operations::count_records(*partition.start_offset, *partition.end_offset, partition.gaps.get());
   }
   return records;
 }

@@ -24,6 +24,7 @@ class workspace {
   [[nodiscard]] static rt::task<void> run(std::shared_ptr<workspace> self);
   /// Requests that wait for the cluster fail.
   void stop();
+  void refresh() { cluster_.refresh(); }
 
   [[nodiscard]] const options& settings() const { return *settings_; }
   /// The cluster's user who has logged in; empty if the console uses its own credentials.

@@ -218,7 +218,11 @@ result<connector_sample> connect_cluster::summarize(const std::string& name, jso
   if (!status.is_object()) status = {{"connector", {{"state", "UNASSIGNED"}}}};
   if (!status["tasks"].is_array()) status["tasks"] = json::array();
   const auto hide_in_trace = [&](json& part) {
-    const std::string trace = text_member(part, "trace");
+    std::string trace = text_member(part, "trace");
+    // A view shares its decoder with the command line, but has a property for that flag.
+    constexpr std::string_view flag = "--value-type ";
+    if (const std::size_t at = trace.find(flag); at != std::string::npos && config.contains("view.query"))
+      trace.replace(at, flag.size(), "the view's property view.value.type=");
     if (!trace.empty()) part["trace"] = hide_secrets_in(trace, config, find_secret_keys(config, cache));
   };
   connector_sample out{.name = name,

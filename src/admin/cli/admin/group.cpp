@@ -15,14 +15,13 @@
 #include "admin/cli/text/json_text.hpp"
 #include "admin/cli/text/table.hpp"
 #include "admin/cli/text/timestamps.hpp"
+#include "admin/operations/group_offsets.hpp"
 #include "admin/operations/rebalances.hpp"
 #include "moldau/client/admin.hpp"
 
 namespace moldau::cli {
 
 namespace {
-
-using offsets_by_partition = std::map<topic_partition, offset>;
 
 result<client::admin> connect_admin(const context& in) {
   MOLDAU_TRY_ASSIGN(auto options, in.client_options());
@@ -77,14 +76,14 @@ json group_json(const client::described_group& group, const std::vector<progress
   for (const progress_row& row : rows) {
     if (!row.committed) {
       out["uncommitted_partitions"].push_back(
-          {{"topic", row.partition.topic}, {"partition", row.partition.partition.value()}, {"lag", count(row.lag())}});
+          {{"topic", row.partition.topic}, {"partition", row.partition.partition.value()}, {"lag", count(row.lag)}});
       if (row.member == nullptr) continue;
     }
     out["partitions"].push_back({{"topic", row.partition.topic},
                                  {"partition", row.partition.partition.value()},
                                  {"committed", number(row.committed)},
                                  {"end", number(row.end)},
-                                 {"lag", row.committed ? count(row.lag()) : json(nullptr)},
+                                 {"lag", row.committed ? count(row.lag) : json(nullptr)},
                                  {"member", row.member ? json(row.member->id) : json(nullptr)}});
   }
   // As `find_listed` gives it.
@@ -123,11 +122,11 @@ void print_group(const client::described_group& group, const std::vector<progres
   table out({"  TOPIC", "PARTITION", "COMMITTED", "END", "LAG", "MEMBER", "HOST"});
   for (const progress_row& row : rows) {
     out.add({"  " + row.partition.topic, std::to_string(row.partition.partition.value()), or_dash(row.committed),
-             or_dash(row.end), or_dash(row.lag()), row.member ? row.member->id : "-",
+             or_dash(row.end), or_dash(row.lag), row.member ? row.member->id : "-",
              row.member ? row.member->host : "-"});
   }
   fmt::print("{}", out.to_text());
-  if (std::ranges::any_of(rows, [](const progress_row& row) { return !row.committed && row.lag() > 0; }))
+  if (std::ranges::any_of(rows, [](const progress_row& row) { return !row.committed && row.lag > 0; }))
     io::note("in a partition without a commit, all records count as lag");
 }
 
@@ -173,33 +172,13 @@ result<client::described_group> find_listed(const std::vector<client::listed_gro
   return out;
 }
 
-/// The offsets that `--to` means for these partitions, within what is there.
-result<offsets_by_partition> targets(client::admin& admin, const std::string& to,
-                                     const std::set<topic_partition>& partitions,
-                                     const std::map<topic_partition, client::committed_offset>& committed) {
-  const auto ask = [&](client::offset_spec when) -> result<offsets_by_partition> {
-    std::map<topic_partition, client::offset_spec> specs;
-    for (const auto& partition : partitions) specs[partition] = when;
-    MOLDAU_TRY_ASSIGN(const auto listed, admin.list_offsets(std::move(specs)).get());
-    offsets_by_partition out;
-    for (const auto& [partition, at] : listed) {
-      if (!at) return std::unexpected(at.error());
-      out[partition] = at->offset;
-    }
-    return out;
-  };
-  MOLDAU_TRY_ASSIGN(const auto begins, ask(client::offset_spec::earliest()));
-  MOLDAU_TRY_ASSIGN(const auto ends, ask(client::offset_spec::latest()));
-  if (to == "earliest" || to == "beginning") return begins;
-  if (to == "latest" || to == "end") return ends;
-  offsets_by_partition out;
+result<operations::reset_target> parse_reset_target(const std::string& to) {
+  using kind = operations::reset_target::kind;
+  if (to == "earliest" || to == "beginning") return operations::reset_target{kind::earliest};
+  if (to == "latest" || to == "end") return operations::reset_target{kind::latest};
   if (to.starts_with('@')) {
     MOLDAU_TRY_ASSIGN(const std::int64_t when, parse_timestamp(to.substr(1)));
-    MOLDAU_TRY_ASSIGN(out, ask(client::offset_spec::at(when)));
-    for (auto& [partition, at] : out) {
-      if (at == no_offset) at = ends.at(partition);
-    }
-    return out;
+    return operations::reset_target{kind::time, when};
   }
   const bool relative = to.starts_with('+') || to.starts_with('-');
   const std::string_view digits = std::string_view(to).substr(to.starts_with('+') ? 1 : 0);
@@ -209,26 +188,14 @@ result<offsets_by_partition> targets(client::admin& admin, const std::string& to
     return fail(errc::invalid_argument,
                 fmt::format("'{}' isn't an offset: write earliest, latest, a number, +n, -n, or @time", to));
   }
-  for (const auto& partition : partitions) {
-    offset at(number);
-    if (relative) {
-      const auto from = committed.find(partition);
-      if (from == committed.end() || from->second.offset == no_offset) continue;
-      at = from->second.offset + std::min(number, INT64_MAX - std::max<std::int64_t>(from->second.offset.value(), 0));
-    }
-    out[partition] = std::clamp(at, begins.at(partition), ends.at(partition));
-  }
-  return out;
+  return operations::reset_target{relative ? kind::shift : kind::offset, number};
 }
 
 result<std::set<topic_partition>> partitions_to_reset(
     client::admin& admin, const group_arguments& told,
     const std::map<topic_partition, client::committed_offset>& known) {
+  if (told.topics.empty()) return operations::list_group_partitions(admin, known);
   std::set<topic_partition> out;
-  if (told.topics.empty()) {
-    for (const auto& [partition, at] : known) out.insert(partition);
-    return out;
-  }
   std::vector<std::string> whole;
   for (const std::string& text : told.topics) {
     const std::size_t colon = text.rfind(':');
@@ -277,7 +244,7 @@ int group_list(const context& in) {
   }
   if (!has_any && code != exit_ok) return code;
   const auto groups = std::views::values(by_id);
-  const auto lags = read_group_lags(*admin, by_id);
+  const auto lags = read_group_lags(in, *admin, by_id);
   if (in.output == output_form::json) {
     json out = json::array();
     for (const auto& group : groups) {
@@ -327,7 +294,7 @@ int group_describe(const context& in, const group_arguments& told) {
       code = std::max(code, describe_share_group(in, *admin, *group, told.members, shown));
       continue;
     }
-    const auto rows = progress_of(*admin, *group);
+    const auto rows = progress_of(in, *admin, *group);
     if (!rows) {
       code = report(in, rows.error(), id);
       continue;
@@ -372,30 +339,33 @@ int group_reset(const context& in, const group_arguments& told, const streams_gr
   const auto is_share = is_share_group(*admin, id, told.share);
   if (!is_share) return report(in, is_share.error(), id);
   if (told.share && !*is_share) return report_usage(fmt::format("group '{}' exists, and isn't a share group", id));
-  const auto committed = *is_share ? share_start_offsets(*admin, id) : admin->group_offsets(id).get();
+  const auto committed = *is_share ? operations::share_start_offsets(*admin, id) : admin->group_offsets(id).get();
   if (!committed) return report(in, committed.error(), id);
   const auto partitions = partitions_to_reset(*admin, told, *committed);
   if (!partitions) return report(in, partitions.error());
   if (partitions->empty()) {
     return report_usage(fmt::format("group '{}' has no committed offsets: name the topics to reset with --topic", id));
   }
-  const auto to = targets(*admin, told.to, *partitions, *committed);
-  if (!to) return report(in, to.error());
-  if (to->empty()) {
+  const auto wanted = parse_reset_target(told.to);
+  if (!wanted) return report(in, wanted.error());
+  const auto found = operations::find_reset_offsets(*admin, *wanted, *partitions, *committed);
+  if (!found) return report(in, found.error());
+  const operations::partition_offsets& to = found->targets;
+  if (to.empty()) {
     return report_usage(
         fmt::format("group '{}' has no committed offset there, which {} would count from", id, told.to));
   }
   for (const topic_partition& partition : *partitions) {
-    if (to->contains(partition)) continue;
+    if (to.contains(partition)) continue;
     io::note(fmt::format("partition {} of '{}' is left out: it has no committed offset to count from",
                          partition.partition.value(), partition.topic));
   }
-  auto offsets = plan_reset_commits(told, streams, *committed, *to);
+  auto offsets = plan_reset_commits(told, streams, *committed, to);
   if (!offsets) return report(in, offsets.error());
   int code = exit_ok;
   std::set<topic_partition> failed;
   if (told.execute) {
-    const auto done = *is_share ? admin->alter_share_group_offsets(id, *to).get()
+    const auto done = *is_share ? admin->alter_share_group_offsets(id, to).get()
                                 : admin->alter_group_offsets(id, *std::move(offsets)).get();
     if (!done) return report(in, done.error(), id);
     for (const auto& [partition, outcome] : *done) {
@@ -407,11 +377,11 @@ int group_reset(const context& in, const group_arguments& told, const streams_gr
       code = report(outcome.error(), id);
       failed.insert(partition);
     }
-    if (failed.size() >= to->size() && in.output == output_form::table) return code;
+    if (failed.size() >= to.size() && in.output == output_form::table) return code;
   }
   json shown = json::array();
   table out({"TOPIC", "PARTITION", *is_share ? "START" : "COMMITTED", told.execute ? "RESET TO" : "WOULD RESET TO"});
-  for (const auto& [partition, at] : *to) {
+  for (const auto& [partition, at] : to) {
     if (failed.contains(partition)) continue;
     const auto before = committed->find(partition);
     const bool has_offset = before != committed->end() && before->second.offset != no_offset;

@@ -9,11 +9,13 @@
 #include <utility>
 
 #include "admin/cli/io/io_progress.hpp"
+#include "admin/operations/group_offsets.hpp"
+#include "admin/operations/record_counts.hpp"
 
 namespace moldau::cli {
 namespace {
 
-using group_commits = std::map<topic_partition, client::committed_offset>;
+using operations::group_commits;
 using progress_rows = std::map<topic_partition, progress_row>;
 
 progress_rows begin_progress(const group_commits& committed, const client::described_group* group) {
@@ -47,7 +49,7 @@ result<std::map<topic_partition, std::optional<offset>>> read_bounds(
 
 /// Adds the other partitions of each group's topics, and the partitions' offsets. All groups share the requests.
 result<std::map<std::string, std::vector<progress_row>>> complete_progress(
-    client::admin& admin, std::map<std::string, progress_rows> groups) {
+    const context& in, client::admin& admin, std::map<std::string, progress_rows> groups) {
   std::map<std::string, std::set<std::string>> readers;
   for (const auto& [id, rows] : groups) {
     for (const auto& [partition, row] : rows) readers[partition.topic].insert(id);
@@ -65,20 +67,32 @@ result<std::map<std::string, std::vector<progress_row>>> complete_progress(
     }
     for (const client::described_partition& one : topic->partitions) {
       const topic_partition partition{name, one.id};
-      bool lacks_commit = false;
-      for (const std::string& id : readers[name]) lacks_commit |= !groups[id][partition].committed;
+      for (const std::string& id : readers[name]) groups[id].try_emplace(partition);
       // A request for a partition without a leader would hold the others back until the timeout.
       if (one.leader == no_broker) {
         note_unknown_offset("end", partition, "it has no leader");
         continue;
       }
       wanted_ends[partition] = client::offset_spec::latest();
-      if (lacks_commit) wanted_starts[partition] = client::offset_spec::earliest();
+      wanted_starts[partition] = client::offset_spec::earliest();
     }
   }
   MOLDAU_TRY_ASSIGN(auto ends, read_bounds(admin, std::move(wanted_ends), "end"));
   std::erase_if(wanted_starts, [&](const auto& one) { return !ends[one.first]; });
   MOLDAU_TRY_ASSIGN(auto starts, read_bounds(admin, std::move(wanted_starts), "start"));
+  std::vector<operations::record_range> unread;
+  for (const auto& [id, rows] : groups) {
+    for (const auto& [partition, row] : rows) {
+      const auto from = row.committed ? std::max(row.committed, starts[partition]) : starts[partition];
+      if (from && ends[partition]) unread.push_back({partition, from->value(), ends[partition]->value()});
+    }
+  }
+  MOLDAU_TRY_ASSIGN(auto options, in.client_options());
+  operations::gap_finder gaps({.client = std::move(options)});
+  gaps.update(admin, unread);
+  const auto number = [](const std::optional<offset>& at) {
+    return at.transform([](offset one) { return one.value(); });
+  };
   std::map<std::string, std::vector<progress_row>> out;
   for (auto& [id, rows] : groups) {
     for (auto& [partition, row] : rows) {
@@ -86,6 +100,8 @@ result<std::map<std::string, std::vector<progress_row>>> complete_progress(
       row.partition = partition;
       row.start = starts[partition];
       row.end = ends[partition];
+      row.lag =
+          operations::count_lag(number(row.committed), number(row.start), number(row.end), gaps.of(partition).get());
       row.is_deleted = topic ? partition.partition.value() >= std::ssize(topic->partitions)
                              : topic.error().code == errc::unknown_topic_or_partition;
       out[id].push_back(std::move(row));
@@ -121,29 +137,24 @@ std::optional<std::int64_t> total_share_lag(const client::outcomes<topic_partiti
 
 }  // namespace
 
-std::optional<std::int64_t> progress_row::lag() const {
-  const std::optional<offset> from = committed ? committed : start;
-  if (!from || !end) return std::nullopt;
-  return std::max<std::int64_t>(0, *end - *from);
-}
-
-result<std::vector<progress_row>> progress_of(client::admin& admin, const client::described_group& group) {
+result<std::vector<progress_row>> progress_of(const context& in, client::admin& admin,
+                                              const client::described_group& group) {
   MOLDAU_TRY_ASSIGN(const auto committed, admin.group_offsets(group.id).get());
-  MOLDAU_TRY_ASSIGN(auto all, complete_progress(admin, {{group.id, begin_progress(committed, &group)}}));
+  MOLDAU_TRY_ASSIGN(auto all, complete_progress(in, admin, {{group.id, begin_progress(committed, &group)}}));
   return std::move(all[group.id]);
 }
 
 std::optional<std::int64_t> total_lag(const std::vector<progress_row>& rows) {
   std::int64_t total = 0;
   for (const progress_row& row : rows) {
-    if (!row.lag() && !row.is_deleted) return std::nullopt;
-    total += row.lag().value_or(0);
+    if (!row.lag && !row.is_deleted) return std::nullopt;
+    total += row.lag.value_or(0);
   }
   return total;
 }
 
 std::map<std::string, std::optional<std::int64_t>> read_group_lags(
-    client::admin& admin, const std::map<std::string, client::listed_group>& groups) {
+    const context& in, client::admin& admin, const std::map<std::string, client::listed_group>& groups) {
   std::map<std::string, std::optional<std::int64_t>> out;
   std::vector<std::string> sharing;
   std::vector<std::string> committing;
@@ -170,7 +181,7 @@ std::map<std::string, std::optional<std::int64_t>> read_group_lags(
         begun[id] = begin_progress(committed, group == described->end() ? nullptr : &*group->second);
         if (begun[id].empty()) out.erase(id);
       });
-  if (const auto all = complete_progress(admin, std::move(begun))) {
+  if (const auto all = complete_progress(in, admin, std::move(begun))) {
     for (const auto& [id, rows] : *all) out[id] = total_lag(rows);
   }
   return out;

@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "admin/cli/context.hpp"
 #include "moldau/client/admin.hpp"
 
 /// Reads how far groups are behind.
@@ -15,24 +16,23 @@ namespace moldau::cli {
 struct progress_row {
   topic_partition partition = {};
   std::optional<offset> committed = {};
-  /// Read only without a commit.
   std::optional<offset> start = {};
   std::optional<offset> end = {};
   const client::group_member_info* member = nullptr;
   /// The offset has outlived its partition.
   bool is_deleted = false;
-
-  /// Without a commit, all of the partition's records count.
-  [[nodiscard]] std::optional<std::int64_t> lag() const;
+  /// See `operations::count_lag`.
+  std::optional<std::int64_t> lag = {};
 };
 
 /// The rows point into `group`. Prints a note for each offset that can't be read.
-[[nodiscard]] result<std::vector<progress_row>> progress_of(client::admin& admin, const client::described_group& group);
+[[nodiscard]] result<std::vector<progress_row>> progress_of(const context& in, client::admin& admin,
+                                                            const client::described_group& group);
 /// Nothing if any partition's lag is unknown.
 [[nodiscard]] std::optional<std::int64_t> total_lag(const std::vector<progress_row>& rows);
 
 /// Each group's total lag, or nothing if it is unknown. Groups that read no topic have no entry.
 [[nodiscard]] std::map<std::string, std::optional<std::int64_t>> read_group_lags(
-    client::admin& admin, const std::map<std::string, client::listed_group>& groups);
+    const context& in, client::admin& admin, const std::map<std::string, client::listed_group>& groups);
 
 }  // namespace moldau::cli

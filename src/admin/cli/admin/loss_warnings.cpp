@@ -7,8 +7,8 @@
 #include <set>
 #include <utility>
 
-#include "admin/cli/admin/redrive_progress.hpp"
 #include "admin/cli/io/io_progress.hpp"
+#include "admin/operations/redrive_progress.hpp"
 #include "admin/operations/service_topics.hpp"
 #include "admin/operations/setting_effects.hpp"
 #include "core/config/definition.hpp"
@@ -104,7 +104,7 @@ std::map<std::string, std::vector<std::string>> service_topic_warnings(const con
   if (!client || !described) return out;
   for (const auto& [name, topic] : *described) {
     if (!topic || topic->is_internal) continue;
-    if (name == redrive_progress::topic_name)
+    if (name == operations::redrive_progress::topic_name)
       out[name].push_back(name + ": Without its records, 'group redrive' may send dead letters again.");
     const auto use = operations::describe_service_topic(admin, {.client = *client}, *topic,
                                                         operations::try_topic_settings(admin, name));

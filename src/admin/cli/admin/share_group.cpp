@@ -81,19 +81,6 @@ result<void> require_share_group(client::admin& admin, const std::string& id) {
   return fail(errc::invalid_argument, fmt::format("group '{}' isn't a share group", id));
 }
 
-result<std::map<topic_partition, client::committed_offset>> share_start_offsets(client::admin& admin,
-                                                                                const std::string& id) {
-  std::map<topic_partition, client::committed_offset> out;
-  const auto offsets = admin.share_group_offsets(id).get();
-  if (!offsets && offsets.error().code == errc::group_id_not_found) return out;
-  if (!offsets) return std::unexpected(offsets.error());
-  for (const auto& [partition, at] : *offsets) {
-    if (!at) return std::unexpected(at.error());
-    out[partition].offset = at->start.value_or(no_offset);
-  }
-  return out;
-}
-
 int describe_share_group(const context& in, client::admin& admin, const client::described_group& group, bool members,
                          json& shown) {
   const auto offsets = admin.share_group_offsets(group.id).get();

@@ -14,9 +14,6 @@ namespace moldau::cli {
 [[nodiscard]] result<bool> is_share_group(client::admin& admin, const std::string& id, bool if_missing);
 /// Errors: the group doesn't exist, or is of another type.
 [[nodiscard]] result<void> require_share_group(client::admin& admin, const std::string& id);
-/// `no_offset` where the group has state for a partition, but no start offset yet.
-[[nodiscard]] result<std::map<topic_partition, client::committed_offset>> share_start_offsets(client::admin& admin,
-                                                                                              const std::string& id);
 
 /// Prints the group, or appends it to `shown` for JSON output. Returns the exit code.
 int describe_share_group(const context& in, client::admin& admin, const client::described_group& group, bool members,

@@ -9,11 +9,11 @@
 #include <vector>
 
 #include "admin/cli/cluster/cluster_commands.hpp"
-#include "admin/cli/cluster/cluster_placement.hpp"
 #include "admin/cli/cluster/cluster_state.hpp"
 #include "admin/cli/io/io_progress.hpp"
 #include "admin/cli/text/json_text.hpp"
 #include "admin/cli/text/table.hpp"
+#include "admin/operations/cluster_placement.hpp"
 #include "admin/operations/quorum.hpp"
 
 namespace moldau::cli {
@@ -73,7 +73,7 @@ int report_voter_change(const context& in, client::admin& admin, const result<vo
 /// The partitions that have no replica on another broker.
 result<std::vector<std::string>> partitions_only_on(client::admin& admin, broker_id id) {
   std::vector<std::string> out;
-  MOLDAU_TRY_ASSIGN(auto names, read_topic_names(admin));
+  MOLDAU_TRY_ASSIGN(auto names, operations::read_topic_names(admin));
   if (names.empty()) return out;
   MOLDAU_TRY_ASSIGN(const auto topics, admin.describe_topics(std::move(names)).get());
   for (const auto& [name, topic] : topics) {

@@ -3,25 +3,60 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <atomic>
 #include <functional>
 #include <map>
 #include <set>
 #include <utility>
 
-#include "admin/cli/cluster/cluster_mover.hpp"
-#include "admin/cli/cluster/cluster_placement.hpp"
 #include "admin/cli/cluster/cluster_state.hpp"
+#include "admin/cli/io/io.hpp"
+#include "admin/cli/io/io_clock.hpp"
 #include "admin/cli/io/io_progress.hpp"
 #include "admin/cli/text/json_text.hpp"
 #include "admin/cli/text/table.hpp"
+#include "admin/operations/cluster_mover.hpp"
+#include "admin/operations/cluster_placement.hpp"
 #include "server/balance/plan.hpp"
 
 namespace moldau::cli {
 namespace {
 
+using operations::cluster_mover;
+using operations::format_brokers;
+using operations::placement;
+using operations::read_placement;
+
 constexpr int exit_moves_interrupted = 130;
 /// Without --dry-run, a plan lists only so many moves.
 constexpr std::size_t planned_moves_shown = 20;
+
+/// SIGINT and SIGTERM end the process at once until `defer`, and are only noted from then on. Make it before any
+/// client: threads that exist already would still get the signals.
+class move_interruption {
+ public:
+  move_interruption()
+      : on_interrupt_([this] {
+          if (!is_deferred_) io::end_interrupted();
+          has_come_ = true;
+          io::let_next_interrupt_end();
+        }) {}
+
+  /// The mover that gets the result handles interruptions.
+  operations::move_host defer() {
+    is_deferred_ = true;
+    return {.steady_ms = [] { return io::steady_ns() / 1'000'000; },
+            .sleep_until_ms = [](std::int64_t ms) { io::sleep_until_ns(ms * 1'000'000); },
+            .is_interrupted = [this] { return has_come_.load(); },
+            .note = [](const std::string& text) { io::note(printable(text)); },
+            .show_progress = [](const std::string& line) { io::tell(line + "\n"); }};
+  }
+
+ private:
+  std::atomic<bool> is_deferred_ = false;
+  std::atomic<bool> has_come_ = false;
+  io::on_interrupt on_interrupt_;
+};
 
 struct move_command {
   std::function<result<balance::plan>(const balance::cluster&, const balance::options&)> plan;
@@ -174,7 +209,7 @@ int plan_and_move(const context& in, const move_arguments& told, const move_comm
   for (const std::string& note : plan->notes) io::note(printable(note));
   if (told.dry_run) return exit_ok;
 
-  cluster_mover mover(*admin, interruption, mover_options(in, told));
+  cluster_mover mover(*admin, interruption.defer(), mover_options(in, told));
   if (const auto ready = mover.prepare(!found->ongoing.empty()); !ready)
     return report(in, ready.error(), "nothing was moved");
   cordon_brokers(*admin, *found, command.drained);
@@ -199,7 +234,7 @@ void print_ongoing_moves(const context& in, const placement& found) {
     const balance::move& one = found.ongoing[i];
     std::int64_t left_bytes = 0;
     for (const broker_id id : one.added()) left_bytes += found.disks.missing_bytes(one.name, id);
-    const std::string pause = find_pause(one, found.disks);
+    const std::string pause = operations::find_pause(one, found.disks);
     listed[i]["paused"] = pause.empty() ? json(nullptr) : json(pause);
     moves.add({balance::format_partition(one.name), format_brokers(one.from), format_brokers(one.to),
                balance::format_bytes(one.size_bytes), balance::format_bytes(left_bytes),
@@ -259,7 +294,7 @@ int cluster_moves(const context& in, const move_arguments& told) {
   cluster_mover::options chosen = mover_options(in, told);
   // Waiting for moves doesn't slow them down.
   chosen.default_throttle = 0;
-  cluster_mover mover(*admin, interruption, chosen);
+  cluster_mover mover(*admin, interruption.defer(), chosen);
   if (const auto ready = mover.prepare(true); !ready) return report(in, ready.error(), "reading the throttles");
   const auto done =
       told.wait ? mover.run(found->ongoing, {}) : mover.retry([&] { return cancel_moves(*admin, found->ongoing); });

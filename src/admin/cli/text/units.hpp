@@ -1,26 +1,25 @@
 #pragma once
 
-#include <cstdint>
 #include <map>
 #include <string>
 #include <vector>
 
-#include "moldau/core/result.hpp"
+#include "admin/cli/context.hpp"
+#include "admin/operations/units.hpp"
 
-/// Turns sizes such as "10G" and times such as "7d" into plain numbers. Any other text, and an amount that no 64-bit
-/// integer holds exactly, is returned unchanged, for the reader of the number to refuse.
 namespace moldau::cli {
 
-/// K, M, G and T are powers of 1024, in either case, and may end in B or iB.
-[[nodiscard]] std::string to_bytes_text(const std::string& text);
-/// The units are ms, s, m, h, d and w.
-[[nodiscard]] std::string to_milliseconds_text(const std::string& text);
-[[nodiscard]] std::string to_seconds_text(const std::string& text);
+using operations::convert_units;
+using operations::to_bytes_text;
+using operations::to_milliseconds_text;
+using operations::to_seconds_text;
 
-/// For properties of topics, brokers and groups, and for quotas. A property's name tells its unit.
-void convert_units(std::map<std::string, std::string>& properties);
 /// `parse_pairs`, and then `convert_units`.
-[[nodiscard]] result<std::map<std::string, std::string>> parse_properties_with_units(
-    const std::vector<std::string>& pairs);
+[[nodiscard]] inline result<std::map<std::string, std::string>> parse_properties_with_units(
+    const std::vector<std::string>& pairs) {
+  MOLDAU_TRY_ASSIGN(auto out, parse_pairs(pairs));
+  convert_units(out);
+  return out;
+}
 
 }  // namespace moldau::cli

@@ -16,9 +16,8 @@ import { badge, card, loaded, pageHeader, searchBox, userText } from "./widgets.
 function Acls({ search }) {
   const resource = useResource("acls");
   const denial = useRights("cluster")("Alter");
-  const { reload } = resource;
   /** @param {Acl} acl */
-  const remove = (acl) => h(ChangeButton, { label: "Remove", denial, dialog: (close) => h(DeleteAclDialog, { acl, reload, close }) });
+  const remove = (acl) => h(ChangeButton, { label: "Remove", denial, dialog: (close) => h(DeleteAclDialog, { acl, close }) });
   const list = loaded(resource, ({ acls }) => table({
     label: "ACLs",
     rows: acls.filter((acl) => matches(acl.principal, search) || matches(acl.name, search)),
@@ -34,18 +33,17 @@ function Acls({ search }) {
       { title: "Actions", numeric: true, cell: remove },
     ],
   }));
-  return card("ACLs", list, h(ChangeButton, { label: "New ACL", denial, primary: true, dialog: (close) => h(CreateAclDialog, { reload, close }) }));
+  return card("ACLs", list, h(ChangeButton, { label: "New ACL", denial, primary: true, dialog: (close) => h(CreateAclDialog, { close }) }));
 }
 
 /** @param {{ search: string }} props */
 function Users({ search }) {
   const resource = useResource("users");
   const denial = useRights("cluster")("Alter");
-  const { reload } = resource;
   /** @param {{ name: string }} user */
   const buttons = ({ name }) => [
-    h(ChangeButton, { label: "Change password", denial, dialog: (close) => h(PasswordDialog, { name, reload, close }) }),
-    h(ChangeButton, { label: "Delete", denial, dialog: (close) => h(DeleteUserDialog, { name, reload, close }) }),
+    h(ChangeButton, { label: "Change password", denial, dialog: (close) => h(PasswordDialog, { name, close }) }),
+    h(ChangeButton, { label: "Delete", denial, dialog: (close) => h(DeleteUserDialog, { name, close }) }),
   ];
   const list = loaded(resource, ({ users }) => table({
     label: "Users",
@@ -59,7 +57,7 @@ function Users({ search }) {
       { title: "Actions", numeric: true, cell: buttons },
     ],
   }));
-  return card("Users", list, h(ChangeButton, { label: "New user", denial, primary: true, dialog: (close) => h(PasswordDialog, { reload, close }) }));
+  return card("Users", list, h(ChangeButton, { label: "New user", denial, primary: true, dialog: (close) => h(PasswordDialog, { close }) }));
 }
 
 /** @param {PageProps} props */

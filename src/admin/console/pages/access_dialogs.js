@@ -6,7 +6,7 @@ import { visible } from "./format.js";
 import { ActionDialog, choiceField, fieldRow, lossNotice, textField, useFields } from "./forms.js";
 import { h, html, useState } from "./preact.js";
 
-/** @typedef {{ reload: () => void, close: () => void }} Callbacks */
+/** @typedef {{ close: () => void }} Callbacks */
 
 /** @type {Record<string, string[]>} */
 const OPERATIONS = {
@@ -30,7 +30,7 @@ export function resourceText({ resource, pattern, name }) {
 }
 
 /** @param {Callbacks} props */
-export function CreateAclDialog({ reload, close }) {
+export function CreateAclDialog({ close }) {
   const { values, bind } = useFields({ user: "", host: "*", permission: "Allow", resource: "Topic", pattern: "Literal", name: "" });
   const [checked, setChecked] = useState(/** @type {string[]} */ ([]));
   const offered = OPERATIONS[values.resource] ?? [];
@@ -61,19 +61,17 @@ export function CreateAclDialog({ reload, close }) {
     const place = isCluster ? { pattern: "Literal", name: "kafka-cluster" } : { pattern: values.pattern, name: values.name.trim() };
     const principal = user.startsWith("User:") ? user : `User:${user}`;
     await post("acl/create", { principal, host: host.trim(), permission, resource, operations, ...place });
-    reload();
   };
   return h(ActionDialog, { title: "New ACL", verb: "Add", body, send, close, ready: operations.length > 0 });
 }
 
 /** @param {Callbacks & { acl: Acl }} props */
-export function DeleteAclDialog({ acl, reload, close }) {
+export function DeleteAclDialog({ acl, close }) {
   const effect = acl.permission === "Allow" ? "will lose the right" : "will no longer be denied";
   const from = acl.host === "*" ? "" : `, from ${acl.host}`;
   const body = lossNotice(visible(`${acl.principal} ${effect} ${acl.operation} on ${resourceText(acl)}${from}, unless another ACL applies.`));
   const send = async () => {
     await post("acl/delete", { ...acl, confirm: acl.principal });
-    reload();
   };
   return h(ActionDialog, { title: "Remove the ACL", verb: "Remove", body, send, close, confirm: acl.principal });
 }
@@ -82,7 +80,7 @@ export function DeleteAclDialog({ acl, reload, close }) {
  * Creates a user, or with `name` changes that user's password.
  * @param {Callbacks & { name?: string }} props
  */
-export function PasswordDialog({ name, reload, close }) {
+export function PasswordDialog({ name, close }) {
   const { values, bind } = useFields({ name: "", password: "", repeated: "" });
   const secret = { type: "password", autocomplete: "new-password", required: true };
   const body = [
@@ -95,18 +93,16 @@ export function PasswordDialog({ name, reload, close }) {
     if (password !== values.repeated) throw new Error("The two passwords differ.");
     if (name === undefined) await post("user/create", { name: values.name.trim(), password });
     else await post("user/password", { name, password, confirm: name });
-    reload();
   };
   const [title, verb] = name === undefined ? ["New user", "Create"] : ["Change the password", "Change"];
   return h(ActionDialog, { title, verb, body, send, close, confirm: name });
 }
 
 /** @param {Callbacks & { name: string }} props */
-export function DeleteUserDialog({ name, reload, close }) {
+export function DeleteUserDialog({ name, close }) {
   const body = lossNotice("The user's clients can't connect again. Its ACLs stay, and apply to a new user with this name.");
   const send = async () => {
     await post("user/delete", { name, confirm: name });
-    reload();
   };
   return h(ActionDialog, { title: "Delete the user", verb: "Delete", body, send, close, confirm: name });
 }

@@ -3,6 +3,20 @@
 /** @import { GetRoutes, Parameters, PostRoutes } from "./types.js" */
 
 const DEFAULT_TIMEOUT_MS = 120_000;
+/** All other POST routes make changes. */
+const QUESTIONS = new Set(["login", "logout", "records", "sql", "sql/follow", "sql/cancel", "connector/validate"]);
+/** The window gets this event after each attempt at a change. */
+export const CHANGE_EVENT = "moldau-change";
+
+/**
+ * The last change, if its response was lost.
+ * @type {{ request: string, key: string, sentMs: number } | null}
+ */
+let unanswered = null;
+
+export function newId() {
+  return crypto.getRandomValues(new Uint32Array(4)).join("-");
+}
 
 export class ApiError extends Error {
   /**
@@ -71,12 +85,28 @@ export function get(route, parameters, options = {}) {
 }
 
 /**
+ * A change that is sent again after a lost response is made only once.
  * @template {keyof PostRoutes} Route
  * @param {Route} route
  * @param {object} body
  * @param {RequestOptions} options
  * @returns {Promise<PostRoutes[Route]>}
  */
-export function post(route, body, options = {}) {
-  return request(route, { method: "POST", headers: { "Content-Type": "application/json" }, body: JSON.stringify(body) }, options);
+export async function post(route, body, options = {}) {
+  const init = { method: "POST", headers: { "Content-Type": "application/json" }, body: JSON.stringify(body) };
+  if (QUESTIONS.has(route)) return request(route, init, options);
+  const repeated = unanswered?.request === route + init.body ? unanswered : null;
+  const attempt = repeated ?? { request: route + init.body, key: newId(), sentMs: Date.now() };
+  const age = repeated && { "Idempotency-Age": String(Date.now() - repeated.sentMs) };
+  unanswered = null;
+  try {
+    return await request(route, { ...init, headers: { ...init.headers, "Idempotency-Key": attempt.key, ...age } }, options);
+  } catch (error) {
+    const { code, message } = asApiError(error);
+    if (code === "no_response" || code === "pending") unanswered = attempt;
+    if (code !== "no_response") throw error;
+    throw new ApiError(code, `${message} The change may have been made. If you try again, it won't be made twice.`);
+  } finally {
+    dispatchEvent(new Event(CHANGE_EVENT));
+  }
 }

@@ -13,7 +13,7 @@ import { h, html, useState } from "./preact.js";
 import { useConnectDenial } from "./rights.js";
 import { href } from "./router.js";
 import { table } from "./table.js";
-import { card, errorMessage, loaded, nameLink, pageHeader, problemList, stateBadge, tag, userText } from "./widgets.js";
+import { card, errorMessage, loaded, nameLink, pageHeader, problemList, stateBadge, tag, userText, withRecordLinks } from "./widgets.js";
 
 /**
  * Makes a button that sends a command; there is none in read-only mode.
@@ -49,7 +49,7 @@ function taskTable(connector, button) {
  */
 function connectorView(connector, button) {
   const traces = [{ title: "Connector", trace: connector.trace }, ...connector.tasks.map(({ id, trace }) => ({ title: `Task ${id}`, trace }))]
-    .flatMap(({ title, trace }) => (trace ? [html`<div class="field"><h3>${title}</h3><pre>${visible(trace)}</pre></div>`] : []));
+    .flatMap(({ title, trace }) => (trace ? [html`<div class="field"><h3>${title}</h3><pre>${withRecordLinks(trace)}</pre></div>`] : []));
   const hasErrors = [connector, ...connector.tasks].some(({ trace }) => trace && !trace.startsWith("Note:"));
   const configuration = table({
     label: "Configuration",
@@ -74,17 +74,19 @@ function connectorView(connector, button) {
 }
 
 /**
- * @param {string} name
- * @param {string} connect
+ * @param {Connector} connector
  * @param {() => void} close
  */
-function deleteDialog(name, connect, close) {
+function deleteDialog({ name, connect, config }, close) {
+  const isView = shortClass(config["connector.class"] ?? null) === "MaterializedView";
   const send = async () => {
-    await post("connector/delete", { connect: Number(connect), name });
+    await post("connector/delete", { connect, name });
     location.hash = href("connectors");
   };
-  const body = lossNotice("The connector will stop, and its configuration will be deleted with its secrets. Its offsets and topics stay.");
-  return h(ActionDialog, { title: "Delete the connector", verb: "Delete", body, send, close, confirm: name });
+  const body = lossNotice(isView
+    ? "The view and its state will be deleted, as by DROP MATERIALIZED VIEW. Its topic stays, with the last result."
+    : "The connector will stop, and its configuration will be deleted with its secrets. Its offsets and topics stay.");
+  return h(ActionDialog, { title: isView ? "Drop the materialized view" : "Delete the connector", verb: "Delete", body, send, close, confirm: name });
 }
 
 /** @param {PageProps} props */
@@ -108,7 +110,6 @@ export function ConnectorPage({ parameters }) {
       } catch (error) {
         setOutcome({ pending: false, message: "", error: `${label} failed: ${asApiError(error).message}` });
       }
-      resource.reload();
     };
     return readOnly ? null : html`<button type="button" disabled=${denial !== null} title=${denial} aria-disabled=${outcome.pending} onClick=${send}>${label}</button>`;
   };
@@ -120,7 +121,7 @@ export function ConnectorPage({ parameters }) {
     button("Restart", "restart"),
     connector.tasks.some((task) => task.state === "FAILED") && button("Restart failed tasks", "restart", { only_failed: true }),
     denial === null && html`<a class="button" href=${href("edit-connector", { name, connect })}>Edit</a>`,
-    h(ChangeButton, { key: "delete", label: "Delete", denial, dialog: (close) => deleteDialog(name, connect, close) }),
+    h(ChangeButton, { key: "delete", label: "Delete", denial, dialog: (close) => deleteDialog(connector, close) }),
   ];
   const badges = connector && [
     stateBadge(connector.state, connector.problems),

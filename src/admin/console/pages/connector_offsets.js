@@ -58,10 +58,7 @@ export function ConnectorOffsets({ connector: { connect, name, state, type, task
   const resource = useResource("connector/offsets", { name, connect }, { intervalMs: INTERVAL_MS });
   const denial = useConnectDenial() ?? (state === "STOPPED" && tasks.length === 0 ? null : "Stop the connector first.");
 
-  const reset = async () => {
-    await post("connector/reset-offsets", { connect, name });
-    resource.reload();
-  };
+  const reset = async () => void (await post("connector/reset-offsets", { connect, name }));
   const resetDialog = (/** @type {() => void} */ close) => h(ActionDialog, {
     title: "Reset the offsets", verb: "Reset", send: reset, close, confirm: name,
     body: lossNotice("The connector starts like a new one when you resume it, so it may repeat all records."),
@@ -69,7 +66,6 @@ export function ConnectorOffsets({ connector: { connect, name, state, type, task
   const setButton = (/** @type {ConnectorOffset} */ row) => {
     const save = async (/** @type {string} */ offset) => {
       await post("connector/set-offset", { connect, name, partition: row.partition, offset });
-      resource.reload();
     };
     return h(ChangeButton, { label: "Set", denial, dialog: (close) => h(SetDialog, { row, isSink: type === "sink", save, close }) });
   };

@@ -56,6 +56,6 @@ export function DeadLetters({ topic, records: total }) {
   const link = html`<a href=${href("topic", { name: topic })}>${total === null ? "Records" : plural(total, "record")} in ${visible(topic)}</a>`;
   return [
     card("Dead letters", list || failure || placeholder("Loading…"), link),
-    opened && h(RecordDialog, { topic, listed: opened, close: () => open(null) }),
+    opened && h(RecordDialog, { topic, listed: opened, isDeadLetter: true, close: () => open(null) }),
   ];
 }

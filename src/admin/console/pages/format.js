@@ -45,6 +45,20 @@ export function bytes(size) {
 }
 
 /**
+ * A setting's number in the units that may be typed, such as "7d" or "10GB"; empty if no unit fits it.
+ * @param {string} name
+ * @param {string} value
+ */
+export function withUnit(name, value) {
+  /** @type {[string, number][]} */
+  const units = name.endsWith(".ms") ? [["d", 86_400_000], ["h", 3_600_000], ["m", 60_000], ["s", 1000]]
+    : name.endsWith(".bytes") ? [["TB", 2 ** 40], ["GB", 2 ** 30], ["MB", 2 ** 20], ["KB", 2 ** 10]] : [];
+  const number = Number(value);
+  const unit = Number.isSafeInteger(number) && number > 0 && units.find(([, size]) => number % size === 0);
+  return unit ? `${number / unit[1]}${unit[0]}` : "";
+}
+
+/**
  * The sum, or null if any part is unknown.
  * @param {(number | null)[]} values
  */

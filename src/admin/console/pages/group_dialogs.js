@@ -1,8 +1,8 @@
 // The dialogs that reset or delete a group's offsets. Each shows its changes first.
 
 /** @import { Content } from "./preact.js" */
-/** @import { Group, OffsetChange } from "./types.js" */
-import { post } from "./api.js";
+/** @import { GetRoutes, Group, OffsetChange } from "./types.js" */
+import { asApiError, post } from "./api.js";
 import { TIME_ZONE, UNKNOWN, plural } from "./format.js";
 import { ActionDialog, choiceField, fieldRow, lossNotice, numberField, textField, useFields } from "./forms.js";
 import { useResource } from "./poll.js";
@@ -47,35 +47,33 @@ function membersNotice(members) {
   return members > 0 && errorMessage(`The group has ${plural(members, "member")}. Stop them first.`);
 }
 
-/** @param {OffsetChange[]} rows */
-function resetEffect(rows) {
-  let [skipped, repeated] = [0n, 0n];
-  for (const { from, to = "0", start_offset: start = "0", end_offset: end = "0" } of rows) {
-    // Deleted records are neither skipped nor read again.
-    const within = BigInt(from ?? start) < BigInt(start) ? start : BigInt(from ?? start) > BigInt(end) ? end : (from ?? start);
-    const step = BigInt(to) - BigInt(within);
-    if (step > 0n) skipped += step;
-    else repeated -= step;
-  }
-  return `The group will skip ${plural(skipped, "record")}, and read ${plural(repeated, "record")} again.`;
+/** @param {GetRoutes["group/preview"]} preview */
+function resetEffect({ skipped, repeated, warning }) {
+  return [
+    lossNotice(`The group will skip ${plural(skipped, "record")}, and read ${plural(repeated, "record")} again.`),
+    warning && lossNotice(`Note that ${warning}.`),
+  ];
 }
+
+/** @param {{ members: number }} preview */
+const hasNoMembers = ({ members }) => members === 0;
 
 /** @param {{ name: string, choice: Record<string, string | null>, fields: Content, close: () => void }} props */
 function ResetPreview({ name, choice, fields, close }) {
-  const resource = useResource("group/preview", { name, ...choice }, { once: true });
+  const resource = useResource("group/preview", { name, ...choice }, { until: hasNoMembers });
   // The data of the last choice stays until the response to this one has come.
   const preview = resource.current ? resource.data : null;
   const send = async () => {
     const offsets = preview?.offsets.map(({ topic, partition, from, to }) => ({ topic, partition, from, to }));
     await post("group/reset", { name, offsets, confirm: name }).catch((error) => {
-      resource.reload();
+      if (asApiError(error).code === "conflict") resource.reload();
       throw error;
     });
     return "The offsets are reset.";
   };
   const body = [
     html`<div key="fields" class="stack">${fields}</div>`,
-    loaded(resource, ({ offsets, members }) => [offsetTable(offsets, true), membersNotice(members) || lossNotice(resetEffect(offsets))]),
+    loaded(resource, (data) => [offsetTable(data.offsets, true), membersNotice(data.members) || resetEffect(data)]),
   ];
   const ready = Boolean(preview && preview.offsets.length > 0 && preview.members === 0);
   return h(ActionDialog, { title: "Reset offsets", verb: "Reset", body, send, close, confirm: name, ready });
@@ -122,7 +120,7 @@ export function DeleteOffsetsDialog({ group, close }) {
 
 /** @param {{ group: Group, close: () => void }} props */
 export function DeleteGroupDialog({ group: { name }, close }) {
-  const resource = useResource("group/offsets", { name }, { once: true });
+  const resource = useResource("group/offsets", { name }, { until: hasNoMembers });
   const body = loaded(resource, ({ offsets, members }) => [
     offsetTable(offsets, false),
     membersNotice(members) || lossNotice(`The group will be deleted with all its offsets. ${STARTS_ANEW}`),

@@ -3,14 +3,14 @@
 /** @import { PageProps } from "./router.js" */
 /** @import { Overview } from "./types.js" */
 import { userNotice } from "./clients.js";
-import { count, plural, rate, visible } from "./format.js";
+import { count, plural, rate } from "./format.js";
 import { Graph } from "./graph.js";
 import { nodeLink, withoutChangelogs } from "./pipeline.js";
 import { useResource } from "./poll.js";
 import { h, html, useRef } from "./preact.js";
 import { href, setParameters } from "./router.js";
 import { table } from "./table.js";
-import { badge, card, loaded, nameLink, notice, pageHeader, placeholder, problemList, searchBox, stats, userText } from "./widgets.js";
+import { badge, card, loaded, nameLink, notice, pageHeader, placeholder, problemList, searchBox, stats, userText, withRecordLinks } from "./widgets.js";
 
 // A pipeline up to this size is drawn whole, and a part is cut to it.
 const MAX_NODES = 20;
@@ -107,7 +107,7 @@ function overviewView(overview, parameters, focus) {
   const unhealthy = overview.offline_partitions + overview.under_replicated_partitions;
   return [
     problemList([
-      ...problems.map(({ text, node }) => (node ? html`${nodeLink(node)}: ${visible(text)}` : text)),
+      ...problems.map(({ text, node }) => (node ? html`${nodeLink(node)}: ${withRecordLinks(text)}` : text)),
       ...(omitted_problems > 0 ? [`${plural(omitted_problems, "further problem")}: see the topics, groups and connectors.`] : []),
     ]),
     userNotice(overview.user_findings),

@@ -2,13 +2,13 @@
 
 /** @import { PageProps } from "./router.js" */
 /** @import { GraphEdge, NodeReference, Pipeline } from "./types.js" */
-import { count, plural, rate, visible } from "./format.js";
+import { count, plural, rate } from "./format.js";
 import { Graph, KIND_NAMES, nodeHref } from "./graph.js";
 import { useResource, useStatus } from "./poll.js";
 import { h, html } from "./preact.js";
 import { href } from "./router.js";
 import { table } from "./table.js";
-import { badge, card, checkbox, loaded, pageHeader, placeholder, problemList, searchBox, userText } from "./widgets.js";
+import { badge, card, checkbox, loaded, pageHeader, placeholder, problemList, searchBox, userText, withRecordLinks } from "./widgets.js";
 
 const MAX_DRAWN_EDGES = 400;
 
@@ -110,7 +110,7 @@ function pipelineView(pipeline, search, hasConnect) {
     ? placeholder("Nothing matches the search.")
     : placeholder("No records are flowing yet.", "Topics appear here when they receive records or have a consumer group.");
   return [
-    problemList(nodes.flatMap((node) => node.problems.map((problem) => html`${nodeLink(node)}: ${visible(problem)}`))),
+    problemList(nodes.flatMap((node) => node.problems.map((problem) => html`${nodeLink(node)}: ${withRecordLinks(problem)}`))),
     html`
       <div class="card">
         ${shown.length > 0 ? h(Graph, { nodes: shown, edges: drawn }) : empty}

@@ -2,7 +2,7 @@
 
 /** @import { GetRoutes, Parameters, Status } from "./types.js" */
 /** @import { ApiError } from "./api.js" */
-import { asApiError, get, queryString } from "./api.js";
+import { CHANGE_EVENT, asApiError, get, queryString } from "./api.js";
 import { createContext, useContext, useEffect, useRef, useState } from "./preact.js";
 
 const MIN_INTERVAL_MS = 250;
@@ -42,6 +42,17 @@ export function delay(ms, signal) {
   });
 }
 
+/** The number of changes that the pages have tried since the component appeared. What it has loaded before the last one is stale. */
+export function useChanges() {
+  const [changes, setChanges] = useState(0);
+  useEffect(() => {
+    const add = () => setChanges((count) => count + 1);
+    addEventListener(CHANGE_EVENT, add);
+    return () => removeEventListener(CHANGE_EVENT, add);
+  }, []);
+  return changes;
+}
+
 /**
  * `data` and `error` are both null until the first response. An error discards the data, so nothing stale looks current.
  * @template T
@@ -49,21 +60,23 @@ export function delay(ms, signal) {
  */
 
 /**
- * Loads a route, and again after every poll interval. After a change of parameters, the old data stays until the response,
- * and `current` is false.
+ * Loads a route, and again after every poll interval. A result belongs to its parameters, and to the changes before it. When either
+ * differs, the old data stays until the response, and `current` is false.
  * @template {keyof GetRoutes} Route
  * @param {Route} route
  * @param {Parameters} parameters
- * @param {{ once?: boolean, intervalMs?: number, timeoutMs?: number }} options With `once`, only `reload` loads it again.
+ * @param {{ once?: boolean, until?: (data: GetRoutes[Route]) => boolean, intervalMs?: number, timeoutMs?: number }} options
+ *   For forms and previews: after the first response, or the first that `until` accepts, only `reload` loads it again.
  * @returns {Resource<GetRoutes[Route]>}
  */
-export function useResource(route, parameters = {}, { once = false, intervalMs, timeoutMs } = {}) {
+export function useResource(route, parameters = {}, { once = false, until, intervalMs, timeoutMs } = {}) {
   const defaultIntervalMs = pollInterval(useContext(StatusContext));
   const interval = intervalMs ?? defaultIntervalMs;
   const [result, setResult] = useState(/** @type {Pick<Resource<GetRoutes[Route]>, "data" | "error">} */ ({ data: null, error: null }));
-  const request = route + queryString(parameters);
-  const answered = useRef("");
   const [reloads, setReloads] = useState(0);
+  const changes = useChanges();
+  const request = JSON.stringify([route + queryString(parameters), reloads, once || until ? 0 : changes]);
+  const answered = useRef("");
 
   useEffect(() => {
     const abort = new AbortController();
@@ -77,12 +90,12 @@ export function useResource(route, parameters = {}, { once = false, intervalMs, 
         if (signal.aborted) return;
         answered.current = request;
         setResult(next);
-        if (once) return;
+        if (once || (next.data && until?.(next.data))) return;
         await delay(interval, signal);
       }
     })();
     return () => abort.abort();
-  }, [request, once ? 0 : interval, reloads]);
+  }, [request, once ? 0 : interval]);
 
   return { ...result, current: answered.current === request, reload: () => setReloads((count) => count + 1) };
 }

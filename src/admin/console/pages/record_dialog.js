@@ -14,18 +14,15 @@ import { errorMessage, loaded, notice, tag, userText } from "./widgets.js";
 // Browsers take seconds to lay out megabytes of text, so a long field is shown in growing parts.
 const FIRST_LENGTH = 16_384;
 const GROWTH = 4;
-// Those of Connect, Streams, share groups and Spring.
-const REASON_HEADERS = ["__connect.errors.exception.message", "__streams.errors.message", "__dlq.errors.message", "kafka_dlt-exception-message"];
 const REASON_LENGTH = 600;
 
 /**
  * The error for which a dead letter was set aside, shortened.
  * @param {KafkaRecord} record
  */
-export function deadLetterReason({ headers }) {
-  const message = headers.findLast(({ name }) => REASON_HEADERS.includes(name))?.value;
-  if (!message) return null;
-  return message.text.slice(0, REASON_LENGTH) + (message.truncated || message.text.length > REASON_LENGTH ? "…" : "");
+export function deadLetterReason({ dead_letter }) {
+  const reason = dead_letter?.reason;
+  return reason ? reason.slice(0, REASON_LENGTH) + (reason.length > REASON_LENGTH ? "…" : "") : null;
 }
 
 /** @param {{ field: Field }} props */
@@ -93,15 +90,15 @@ function headerSection({ headers, omitted_headers }) {
     </section>`;
 }
 
-/** @param {{ topic: string, listed: KafkaRecord, formats?: { key_format: string, value_format: string }, close: () => void }} props */
-export function RecordDialog({ topic, listed, formats, close }) {
+/** @param {{ topic: string, listed: KafkaRecord, formats?: { key_format: string, value_format: string }, isDeadLetter?: boolean, close: () => void }} props */
+export function RecordDialog({ topic, listed, formats, isDeadLetter, close }) {
   const dialog = useRef(/** @type {HTMLDialogElement | null} */ (null));
   useLayoutEffect(() => dialog.current?.showModal(), []);
   const address = { topic, partition: listed.partition, offset: listed.offset };
   const resource = useResource("record", { ...address, key_format: formats?.key_format, value_format: formats?.value_format }, { once: true });
   const rawUrl = (/** @type {string} */ part) => `api/record/raw${queryString({ ...address, part })}`;
   const whole = resource.data;
-  const resend = whole && h(ChangeButton, { label: "Send again", dialog: (done) => h(ResendDialog, { topic, record: whole, close: done }) });
+  const resend = whole && h(ChangeButton, { label: "Send again", dialog: (done) => h(ResendDialog, { topic, record: whole, isDeadLetter, close: done }) });
   // Only the backdrop has the dialog itself as its target.
   const onPointerDown = (/** @type {Event} */ event) => event.target === dialog.current && dialog.current?.close();
   return html`

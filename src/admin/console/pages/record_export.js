@@ -10,6 +10,7 @@ import { NUMBER_FORMATS } from "./record_formats.js";
 const PAGE_RECORDS = 500;
 const MAX_RECORDS = 100_000;
 const MAX_LENGTH = 256 * 1024 * 1024;
+const BLOB_LENGTH = 16_384;
 const BUSY_RETRY_MS = 1000;
 const CSV_HEADER = "\ufeffpartition,offset,timestamp,key,value,headers,key_format,value_format,key_base64,value_base64\r\n";
 
@@ -63,7 +64,7 @@ export function csvCell(text) {
 
 /** @param {KafkaRecord} record */
 export function csvLine(record) {
-  const texts = [record.key?.text, record.value?.text, headersJson(record)].map(csvCell);
+  const texts = [...[record.key, record.value].map((field) => (field?.row ?? field)?.text), headersJson(record)].map(csvCell);
   const formats = [record.key, record.value].map((field) => field?.format ?? "null");
   const storedBytes = [record.key?.base64, record.value?.base64].map(csvCell);
   return `${[record.partition, record.offset, record.timestamp_ms ?? "", ...texts, ...formats, ...storedBytes].join(",")}\r\n`;
@@ -87,46 +88,46 @@ async function loadPage(start, signal) {
 }
 
 /**
- * Pages from the search's start to the ends that the partitions had at the first request. Each page becomes a blob, which the
- * browser may keep on disk.
+ * Pages from the search's start to the ends that the partitions had at the first request. A page of large records may lack
+ * older ones of other partitions, so the lines are sorted at the end.
  * @param {RecordQuery} query
  * @param {(record: KafkaRecord) => string} format
  * @param {(found: number) => void} onProgress
  * @param {AbortSignal} signal
  */
 async function collect(query, format, onProgress, signal) {
-  const { topic, partition, filter, where, time_zone, key_format, value_format } = query;
-  /** @type {Blob[]} */
-  const parts = [];
-  let found = 0;
+  /** @type {{ time: number, line: BlobPart }[]} */
+  const lines = [];
+  /** @type {Map<number, number>} The latest time in each partition so far, by which its records keep their order. */
+  const times = new Map();
   const notes = new Set();
   /** @type {Map<number, bigint> | undefined} */
   let ends;
   let length = 0;
+  const finish = () => ({ parts: lines.sort((left, right) => left.time - right.time).map(({ line }) => line), found: lines.length, notes });
   /** @type {object} */
   let start = query.from === "latest" ? { ...query, from: "earliest" } : query;
   for (;;) {
     const page = await loadPage(start, signal);
-    /** @type {string[]} */
-    const lines = [];
     const known = (ends ??= new Map(page.partitions.map((one) => [one.partition, BigInt(one.end_offset)])));
     for (const warning of page.warnings) notes.add(warning);
     for (const record of page.records.filter((one) => BigInt(one.offset) < (known.get(one.partition) ?? 0n))) {
-      if (found >= MAX_RECORDS || length >= MAX_LENGTH) {
+      if (lines.length >= MAX_RECORDS || length >= MAX_LENGTH) {
         notes.add(`The export stopped at its limit of ${count(MAX_RECORDS)} records or ${bytes(MAX_LENGTH)}: narrow the search.`);
-        return { parts: [...parts, new Blob(lines)], found, notes };
+        return finish();
       }
       if (record.key?.error || record.value?.error) notes.add("Some records are hidden or couldn't be decoded.");
       const line = format(record);
-      lines.push(line);
-      found++;
+      const time = Math.max(times.get(record.partition) ?? 0, Number(record.timestamp_ms));
+      times.set(record.partition, time);
+      // The browser may keep a blob on disk.
+      lines.push({ time, line: line.length > BLOB_LENGTH ? new Blob([line]) : line });
       length += line.length;
     }
-    parts.push(new Blob(lines));
-    onProgress(found);
-    if (page.partitions.every((one) => BigInt(one.scanned_to) >= (known.get(one.partition) ?? 0n))) return { parts, found, notes };
+    onProgress(lines.length);
+    if (page.partitions.every((one) => BigInt(one.scanned_to) >= (known.get(one.partition) ?? 0n))) return finish();
     if (page.scanned === 0 && "cursor" in start && start.cursor === page.newer) throw new Error("The cluster sends no records. Try again.");
-    start = { topic, partition, filter, where, time_zone, key_format, value_format, cursor: page.newer };
+    start = { ...query, cursor: page.newer };
   }
 }
 

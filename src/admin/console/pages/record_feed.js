@@ -69,10 +69,9 @@ export function useRecordFeed(query, tail) {
     const load = async (direction, limit) => {
       pending.abort();
       const { signal } = (pending = new AbortController());
-      const { topic, partition, filter, where, time_zone, key_format, value_format } = query;
       const cursor = current.slices.at(direction === "newer" ? -1 : 0)?.[direction];
       if (cursor === null) return current;
-      const body = cursor === undefined ? { ...query, limit: PAGE_RECORDS } : { topic, partition, filter, where, time_zone, key_format, value_format, cursor, limit };
+      const body = cursor === undefined ? { ...query, limit: PAGE_RECORDS } : { ...query, cursor, limit };
       update({ loading: true });
       try {
         const page = await post("records", body, { signal });

@@ -10,8 +10,8 @@ import { h, html, useLayoutEffect, useRef, useState } from "./preact.js";
 import { NUMBER_FORMATS, rememberedFormat } from "./record_formats.js";
 import { control, notice } from "./widgets.js";
 
-const ORIGIN_HEADER = /^__(connect|streams|dlq)\.errors\.topic$/;
-const FAILURE_HEADER = /^__(connect|streams|dlq)\.errors\./;
+// Connect writes dead letters without headers by default, so only the topic's name tells them.
+const DEAD_LETTER_TOPIC = /(^|[._-])(dlq|dlt|dead[._-]?letters?)($|[._-])/i;
 const PARTS = /** @type {const} */ (["key", "value"]);
 const LABELS = { key: "Key", value: "Value" };
 /** @type {[string, string][]} */
@@ -127,6 +127,14 @@ export function ProduceDialog({ topic, close }) {
 }
 
 /**
+ * Whether all of the text's lines end as on Windows.
+ * @param {string} text
+ */
+function hasWindowsLineEnds(text) {
+  return text.includes("\r\n") && !/[\r\n]/.test(text.replaceAll("\r\n", ""));
+}
+
+/**
  * The form's values that give a stored field's content again.
  * @param {Part} part
  * @param {Field | null} field
@@ -134,8 +142,9 @@ export function ProduceDialog({ topic, close }) {
 function editableField(part, field) {
   const hasSchema = field?.schema_id !== undefined && !field.error;
   let [format, text] = [field?.format === "json" ? "text" : (field?.format ?? "null"), field?.text ?? ""];
-  if (hasSchema) [format, text] = ["schema", indentedJsonText(text)];
-  // A text area would turn a carriage return into a line feed.
+  if (hasSchema) [format, text] = ["schema", indentedJsonText(field.row?.exact && !field.row.truncated ? field.row.text : text)];
+  // A text area turns a carriage return into a line feed. Those of Windows are put back when the text is sent.
+  if (format === "text" && hasWindowsLineEnds(text)) text = text.replaceAll("\r\n", "\n");
   if (format === "text" && text.includes("\r")) {
     [format, text] = ["hex", Array.from(new TextEncoder().encode(text), (byte) => byte.toString(16).padStart(2, "0")).join("")];
   }
@@ -147,21 +156,22 @@ function editableField(part, field) {
  * @param {KafkaRecord} record
  */
 function editableHeaders({ headers, omitted_headers }) {
-  const own = headers.filter(({ name }) => !FAILURE_HEADER.test(name));
+  const own = headers.filter((header) => !header.describes_failure);
   const fitsLine = own.every(({ name, value }) =>
     name !== "" && name === name.trim() && !name.includes("=") && value?.format === "text" && !value.truncated && !/[\r\n]/.test(name + value.text));
   return fitsLine && omitted_headers === 0 ? own.map(({ name, value }) => `${name}=${value?.text}`).join("\n") : null;
 }
 
-/** @param {{ topic: string, record: KafkaRecord, close: () => void }} props */
-export function ResendDialog({ topic, record, close }) {
+/** @param {{ topic: string, record: KafkaRecord, isDeadLetter?: boolean, close: () => void }} props */
+export function ResendDialog({ topic, record, isDeadLetter, close }) {
   const hasRegistry = useStatus().registry !== null;
-  const origin = record.headers.findLast(({ name }) => ORIGIN_HEADER.test(name))?.value?.text;
-  const isReference = !record.key && !record.value && record.headers.some(({ name }) => name.startsWith("__dlq.errors."));
+  const origin = record.dead_letter?.topic;
+  const isReference = record.dead_letter?.is_reference;
+  const lacksOrigin = !origin && (isDeadLetter || record.dead_letter !== null || DEAD_LETTER_TOPIC.test(topic));
   const headers = editableHeaders(record);
   /** @type {Record<string, string>} */
   const initial = {
-    target: origin ?? topic,
+    target: origin ?? (lacksOrigin ? "" : topic),
     timestamp: "now",
     placement: "",
     number: "",
@@ -187,7 +197,8 @@ export function ResendDialog({ topic, record, close }) {
     </label>`;
 
   const body = [
-    textField("Target topic", { required: true, ...form.bind("target") }, origin && "The record's headers name this topic as its origin."),
+    textField("Target topic", { required: true, ...form.bind("target") },
+      origin ? "The record's headers name this topic as its origin." : lacksOrigin && "This dead letter's headers don't name the topic that it came from."),
     !isReference && html`<div key="edits" class="actions">${PARTS.map(editBox)}${editBox("headers")}</div>`,
     PARTS.map((part) => edited[part] && partFields(part, form, hasRegistry,
       numberField(`${LABELS[part]} schema id`, { placeholder: "The topic's latest", ...form.bind(`${part}_schema_id`) }))),
@@ -202,6 +213,10 @@ export function ResendDialog({ topic, record, close }) {
       form.values.timestamp === "keep" ? "If the timestamp is older than the topic's retention, the record may be deleted at once." : "",
     ]),
   ];
+  const editedPart = (/** @type {Part} */ part) => {
+    const hadReturns = record[part]?.schema_id === undefined && form.values[`${part}_format`] === "text" && hasWindowsLineEnds(record[part]?.text ?? "");
+    return isChanged(part) && { ...partParameters(part, form), ...(hadReturns && { [part]: form.values[part]?.replaceAll("\n", "\r\n") }) };
+  };
   const send = async (/** @type {string | undefined} */ confirm) => writtenMessage(await post("record/resend", {
     topic,
     partition: record.partition,
@@ -209,8 +224,8 @@ export function ResendDialog({ topic, record, close }) {
     target,
     timestamp: form.values.timestamp,
     ...placement(form, "target_partition"),
-    ...(isChanged("key") && partParameters("key", form)),
-    ...(isChanged("value") && partParameters("value", form)),
+    ...editedPart("key"),
+    ...editedPart("value"),
     ...(edited.headers && { replace_headers: true, headers: headerParameters(form) }),
     confirm,
   }));

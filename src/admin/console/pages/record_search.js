@@ -26,7 +26,7 @@ export function recordQuery(topic, parameters) {
     offset: value("offset"),
     filter: value("filter"),
     where: value("where")?.trim() || undefined,
-    time_zone: TIME_ZONE,
+    time_zone: value("zone") ?? TIME_ZONE,
     key_format: value("key_format") ?? value("format") ?? rememberedFormat(topic, "key"),
     value_format: value("value_format") ?? value("format") ?? rememberedFormat(topic, "value"),
   };
@@ -41,8 +41,8 @@ function labelled(id, label, input) {
   return html`<div key=${id} class="control ${id}"><label for=${id}>${label}</label>${input}</div>`;
 }
 
-/** @param {{ query: RecordQuery, onSearch: (parameters: Record<string, string>) => void }} props */
-export function RecordSearch({ query, onSearch }) {
+/** @param {{ query: RecordQuery, form: { current: HTMLFormElement | null }, onSearch: (parameters: Record<string, string>) => void }} props */
+export function RecordSearch({ query, form, onSearch }) {
   const [draft, setDraft] = useState({
     from: query.from ?? "latest",
     time: timestamp(query.time_ms ?? String(Math.floor(Date.now() / 60_000) * 60_000)).replace(" ", "T").replace(".000", ""),
@@ -75,11 +75,13 @@ export function RecordSearch({ query, onSearch }) {
     rememberFormat(query.topic, "key", key_format);
     rememberFormat(query.topic, "value", value_format);
     const time_ms = from === "time" ? String(new Date(time).getTime()) : "";
-    onSearch({ from, time_ms, offset: from === "offset" ? offset : "", partition, filter, where, key_format, value_format });
+    // With its time zone, a link finds the same records for everybody.
+    const zone = where.trim() ? (query.time_zone ?? TIME_ZONE) : "";
+    onSearch({ from, time_ms, offset: from === "offset" ? offset : "", partition, filter, where, zone, key_format, value_format });
   };
   const byOffset = draft.from === "offset";
   return html`
-    <form class="record-search" role="search" aria-label="Records" onSubmit=${onSubmit}>
+    <form ref=${form} class="record-search" role="search" aria-label="Records" onSubmit=${onSubmit}>
       ${labelled("record-from", "Start at", select("from", STARTS))}
       ${draft.from === "time" &&
         labelled("record-time", `Time (${TIME_ZONE})`, html`<input type="datetime-local" step="any" required ...${bind("time")} />`)}
@@ -90,8 +92,8 @@ export function RecordSearch({ query, onSearch }) {
       ${labelled("record-value_format", "Values as", select("value_format", SHOWN_FORMATS))}
       ${labelled("record-filter", "Filter", html`
         <input type="search" placeholder="Text in key, value or headers" spellcheck=${false} ...${bind("filter")} />`)}
-      ${labelled("record-where", "SQL condition", html`
-        <input type="search" placeholder="total > 100 AND status = 'paid'" title="Times are in ${TIME_ZONE}" spellcheck=${false} ...${bind("where")} />`)}
+      ${labelled("record-where", query.time_zone === TIME_ZONE ? "SQL condition" : `SQL condition (${query.time_zone})`, html`
+        <input type="search" placeholder="total > 100 AND status = 'paid'" title="Times are in ${query.time_zone}" spellcheck=${false} ...${bind("where")} />`)}
       <button key="submit" type="submit" class="primary">Search</button>
     </form>`;
 }

@@ -3,7 +3,8 @@
 /** @import { Field, KafkaRecord, RecordQuery } from "./types.js" */
 import { TIME_ZONE, bytes, count, plural, timestamp, visible } from "./format.js";
 import { withoutEscapes } from "./json_text.js";
-import { h, html, useMemo, useRef, useState } from "./preact.js";
+import { useChanges } from "./poll.js";
+import { h, html, useLayoutEffect, useMemo, useRef, useState } from "./preact.js";
 import { RecordDialog } from "./record_dialog.js";
 import { ExportDialog } from "./record_export.js";
 import { offsetsBehind, useRecordFeed } from "./record_feed.js";
@@ -79,11 +80,9 @@ function recordTable(records, open) {
     </table>`;
 }
 
-/** @param {{ query: RecordQuery, tail: boolean, restart: () => void }} props */
-function RecordList({ query, tail, restart }) {
+/** @param {{ query: RecordQuery, tail: boolean, restart: () => void, open: (record: KafkaRecord) => void, onExport: () => void }} props */
+function RecordList({ query, tail, restart, open, onExport }) {
   const { records, last, scanned, loading, error, hasOlder, load } = useRecordFeed(query, tail);
-  const [opened, open] = useState(/** @type {KafkaRecord | null} */ (null));
-  const [exporting, setExporting] = useState(false);
   const newestFirst = query.from === "latest";
   const toggleTail = () => setParameters(tail ? { tail: "" } : { tail: "1", from: "", time_ms: "", offset: "" });
   const behind = tail && last && last.stopped !== "end" ? offsetsBehind(last) : 0n;
@@ -112,15 +111,13 @@ function RecordList({ query, tail, restart }) {
             <button type="button" onClick=${restart}>Skip to the end</button>`}
           ${error && !last && !tail && html`<button type="button" onClick=${restart}>Try again</button>`}
           ${loadButton(newestFirst ? "newer" : "older")}
-          <button key="export" type="button" onClick=${() => setExporting(true)}>Export</button>
+          <button key="export" type="button" onClick=${onExport}>Export</button>
           <button key="tail" type="button" class="toggle" aria-pressed=${tail} onClick=${toggleTail}>Tail</button>
         </div>
       </div>
       ${records.length > 0 ? recordTable(newestFirst ? records.toReversed() : records, open) : last && placeholder(none)}
       <div key="more" class="card-footer centred">${loadButton(newestFirst ? "older" : "newer")}</div>
-    </div>
-    ${exporting && h(ExportDialog, { key: "export", query, close: () => setExporting(false) })}
-    ${opened && h(RecordDialog, { key: "dialog", topic: query.topic, listed: opened, formats: query, close: () => open(null) })}`;
+    </div>`;
 }
 
 /** @param {{ topic: string, parameters: URLSearchParams }} props */
@@ -129,6 +126,11 @@ export function Records({ topic, parameters }) {
   const queryKey = JSON.stringify(query);
   const [restarts, setRestarts] = useState(0);
   const restart = () => setRestarts((previous) => previous + 1);
+  const changes = useChanges();
+  // The dialogs outlive the list, which their own changes load again.
+  const [opened, open] = useState(/** @type {KafkaRecord | null} */ (null));
+  const [exporting, setExporting] = useState(false);
+  useLayoutEffect(() => open(null), [queryKey]);
 
   // The form is reset when a link or the tail changes the search, but not by its own submission, which would lose the focus.
   const form = useRef({ queryKey, resets: 0 });
@@ -138,8 +140,17 @@ export function Records({ topic, parameters }) {
     setParameters(values.from === "latest" ? values : { ...values, tail: "" });
     restart();
   };
+  // An export has what the form says, even if that wasn't submitted yet.
+  const element = useRef(/** @type {HTMLFormElement | null} */ (null));
+  const onExport = () => {
+    if (!element.current?.reportValidity()) return;
+    element.current.requestSubmit();
+    setExporting(true);
+  };
   return [
-    h(RecordSearch, { key: `search ${form.current.resets}`, query, onSearch }),
-    h(RecordList, { key: `${restarts} ${queryKey}`, query, tail: parameters.has("tail"), restart }),
+    h(RecordSearch, { key: `search ${form.current.resets}`, query, form: element, onSearch }),
+    h(RecordList, { key: `${restarts} ${changes} ${queryKey}`, query, tail: parameters.has("tail"), restart, open, onExport }),
+    exporting && h(ExportDialog, { key: "export", query, close: () => setExporting(false) }),
+    opened && h(RecordDialog, { key: "dialog", topic, listed: opened, formats: query, close: () => open(null) }),
   ];
 }

@@ -32,16 +32,17 @@ export function href(page, parameters = {}) {
 }
 
 /**
- * Changes parameters of the current page without adding a history entry. An empty value removes the parameter.
+ * Changes parameters of the current page. An empty value removes the parameter.
  * @param {Record<string, string>} changes
+ * @param {boolean} isNewEntry Whether Back returns to the present address.
  */
-export function setParameters(changes) {
+export function setParameters(changes, isNewEntry = false) {
   const { page, parameters } = currentRoute();
   for (const [name, value] of Object.entries(changes)) {
     if (value === "") parameters.delete(name);
     else parameters.set(name, value);
   }
   const url = location.href.split("#")[0] + href(page, Object.fromEntries(parameters));
-  history.replaceState(null, "", url);
+  history[isNewEntry ? "pushState" : "replaceState"](null, "", url);
   dispatchEvent(new HashChangeEvent("hashchange"));
 }

@@ -9,11 +9,12 @@ import { h, html, useLayoutEffect, useRef, useState } from "./preact.js";
 import { useConnectDenial } from "./rights.js";
 import { href, setParameters } from "./router.js";
 import { cellText } from "./sql_cells.js";
+import { historyCard, useDraft, useHistory } from "./sql_history.js";
 import { useQuery } from "./sql_query.js";
 import { ResultView } from "./sql_result.js";
-import { highlighted, indentedType, isSelect, quoted } from "./sql_text.js";
+import { highlighted, indentedType, isChange, isSelect, quoted } from "./sql_text.js";
 import { CreateViewDialog, ViewChangeDialog, queryError } from "./sql_views.js";
-import { card, checkbox, control, errorMessage, loaded, pageHeader, searchBox, userText } from "./widgets.js";
+import { card, checkbox, control, errorMessage, loaded, notice, pageHeader, searchBox, userText } from "./widgets.js";
 
 const MAX_TOPICS = 100;
 const EXAMPLE = "SELECT date_trunc('minute', _timestamp) AS minute, count(*) FROM orders GROUP BY ALL ORDER BY 1";
@@ -95,44 +96,67 @@ function outcomeNotice({ name, message, exists }, start) {
 
 /** @param {PageProps} props */
 export function SqlPage({ parameters }) {
-  const { running = false, live = false, result, change, seconds, error, run, cancel, clear } = useQuery();
+  const { running = false, live = false, result, interruption, change, seconds, error, run, cancel, clear } = useQuery();
   const [outcome, setOutcome] = useState(/** @type {ViewOutcome | null} */ (null));
-  const workers = useStatus().connect;
+  const { connect: workers, cluster } = useStatus();
   const denial = useConnectDenial();
   const editor = useRef(/** @type {HTMLTextAreaElement | null} */ (null));
   const linked = parameters.get("query") ?? "";
-  const [text, setText] = useState(linked);
-  useLayoutEffect(() => setText(linked), [linked]);
+  const { text, edit, moveTo } = useDraft(linked);
+  const history = useHistory();
   const zone = parameters.get("zone") ?? TIME_ZONE;
   const connect = parameters.get("connect_id") ?? "0";
-  const request = {
-    query: text,
+  const isLive = parameters.has("live");
+  const asked = {
+    query: linked,
     time_zone: zone,
     sample_all: parameters.has("sample_all"),
     skip_bad_records: parameters.has("skip_bad_records"),
     connect: Number(connect),
   };
-  const ran = useRef(request);
 
-  // The address gets the time zone too, so that a link gives everybody the same rows.
-  const start = (/** @type {string} */ query, isLive = parameters.has("live"), time_zone = zone) => {
-    setText(query);
+  // The result belongs to the address. One with a time zone is that of a query that has run, so it runs again.
+  const answered = useRef("");
+  const ask = (/** @type {typeof asked} */ request, /** @type {boolean} */ follows) => {
+    answered.current = JSON.stringify(request);
+    run(request, follows && isSelect(request.query));
+  };
+  useLayoutEffect(() => {
+    const question = JSON.stringify(asked);
+    if (question === answered.current && (!isLive || running || !isSelect(linked))) return void (live && !isLive && cancel());
     setOutcome(null);
-    setParameters({ query, zone: time_zone, live: isLive ? "1" : "" });
-    run((ran.current = { ...request, query, time_zone }), isLive && isSelect(query));
+    if (linked.trim() !== "" && parameters.has("zone") && !isChange(linked)) return ask(asked, isLive);
+    answered.current = question;
+    clear();
+  }, [JSON.stringify(asked), isLive]);
+  // The switch goes off when a live query fails, or ends with its page.
+  useLayoutEffect(() => void (isLive && !running && (error || result?.live) && isSelect(linked) && setParameters({ live: "" })), [running, error]);
+
+  const start = (/** @type {string} */ query, follows = isLive, shown = query) => {
+    if (shown !== text) history.add(text);
+    if (shown === query) history.add(query);
+    moveTo(query, shown);
+    setOutcome(null);
+    ask({ ...asked, query }, follows);
+    setParameters({ query, zone, live: follows ? "1" : "" }, query !== linked);
   };
-  const setLive = (/** @type {boolean} */ isLive) => {
-    if (isLive && text.trim() !== "" && isSelect(text)) return start(text, true);
-    setParameters({ live: isLive ? "1" : "" });
-    if (live) cancel();
+  // A look at a topic leaves the user's own text in the editor.
+  const peek = (/** @type {string} */ query) => start(query, false, text.trim() === "" || /^SELECT \* FROM tail\([^)]*\)$/.test(text) ? query : text);
+  const replace = (/** @type {string} */ query) => {
+    if (!history.queries.includes(text)) history.add(text);
+    edit(query);
+    editor.current?.focus();
   };
-  // A result never stays below another zone's name.
-  const setZone = (/** @type {string} */ chosen) =>
-    running || result ? start(text.trim() === "" ? ran.current.query : text, undefined, chosen) : setParameters({ zone: chosen });
+  const stop = () => {
+    cancel();
+    if (live) setParameters({ live: "" });
+  };
+  const setLive = (/** @type {boolean} */ follows) =>
+    follows && text.trim() !== "" && isSelect(text) ? start(text, true) : setParameters({ live: follows ? "1" : "" });
   const insert = (/** @type {string} */ name) => {
     editor.current?.setRangeText(name, editor.current.selectionStart, editor.current.selectionEnd, "end");
     editor.current?.focus();
-    setText(editor.current?.value ?? "");
+    edit(editor.current?.value ?? "");
   };
   const onSubmit = (/** @type {Event} */ event) => {
     event.preventDefault();
@@ -143,14 +167,20 @@ export function SqlPage({ parameters }) {
   const zones = [...new Set([TIME_ZONE, "UTC", zone])];
   const settings = [
     workers.length > 1 && choice("Views run on", connect, workers.map(({ id, url }) => [String(id), url]), (id) => setParameters({ connect_id: id })),
-    choice("Time zone", zone, zones.map((one) => [one, one]), setZone),
+    choice("Time zone", zone, zones.map((one) => [one, one]), (chosen) => setParameters({ zone: chosen })),
   ];
   const createView = h(ChangeButton, {
     label: "Create view",
     denial: workers.length === 0 ? "Views need Connect: start the console with --connect."
       : (denial ?? (text.trim() !== "" && isSelect(text) ? null : "Write a query first.")),
-    dialog: (close) => h(CreateViewDialog, { request, close, done: setOutcome }),
+    dialog: (close) => h(CreateViewDialog, { request: { ...asked, query: text }, close, done: setOutcome }),
   });
+  const staleness = [
+    interruption ?? (live && cluster.state === "unreachable" && "The cluster is unreachable."),
+    result?.live?.stale && `The result may be out of date, because ${result.live.stale}.`,
+  ].filter(Boolean);
+  const otherQuery = (result || error) && text !== linked && html`
+    <p class="muted">${error ? "The error" : "The result"} is that of <code>${visible(linked.slice(0, 200))}${linked.length > 200 && "…"}</code></p>`;
   return html`
     ${pageHeader({ title: "SQL", actions: settings })}
     <div class="sql-page">
@@ -159,13 +189,13 @@ export function SqlPage({ parameters }) {
           <form id="sql-form" class="sql-editor" onSubmit=${onSubmit}>
             <pre aria-hidden="true">${highlighted(text)}${"\n"}</pre>
             <textarea ref=${editor} aria-label="Query" required spellcheck=${false} autocapitalize="off" placeholder=${EXAMPLE} value=${text}
-                      onInput=${(/** @type {Event} */ event) => setText(control(event).value)} onKeyDown=${onKeyDown} />
+                      onInput=${(/** @type {Event} */ event) => edit(control(event).value)} onKeyDown=${onKeyDown} />
           </form>
           <div class="actions">
             <button type="submit" form="sql-form" class="primary" title="Ctrl+Enter">Run</button>
-            <button type="button" disabled=${!running} onClick=${cancel}>${live ? "Stop" : "Cancel"}</button>
+            <button type="button" disabled=${!running} onClick=${stop}>${live ? "Stop" : "Cancel"}</button>
             <label class="checkbox" title="Keep the result up to date while this page is open">
-              <input type="checkbox" role="switch" checked=${parameters.has("live")}
+              <input type="checkbox" role="switch" checked=${isLive}
                      onChange=${(/** @type {Event} */ event) => setLive(control(event).checked)} />Live
             </label>
             ${checkbox("Sample all records", parameters, "sample_all")}
@@ -173,12 +203,14 @@ export function SqlPage({ parameters }) {
             <div class="sql-create">${createView}</div>
           </div>
         </div>
-        ${outcome && outcomeNotice(outcome, start)}
+        ${outcome && outcomeNotice(outcome, (query) => start(query))}
         ${running && !result && html`<p class="placeholder loading" role="status">Running…</p>`}
+        ${notice("warning", "Not up to date", staleness)}
+        ${otherQuery}
         ${error && queryError(error)}
-        ${result && h(ResultView, { key: "result", result, seconds, live, zone: ran.current.time_zone })}
-        ${change && h(ViewChangeDialog, { change, request: ran.current, close: clear, done: setOutcome })}
+        ${result && h(ResultView, { key: "result", result, seconds, live, stale: staleness.length > 0, query: linked, zone })}
+        ${change && h(ViewChangeDialog, { change, request: asked, close: clear, done: setOutcome })}
       </div>
-      ${h(TopicList, { parameters, insert, start: (query) => start(query, false) })}
+      <div class="stack">${h(TopicList, { parameters, insert, start: peek })}${historyCard(history, replace)}</div>
     </div>`;
 }

@@ -3,7 +3,7 @@
 /** @import { SqlResult } from "./types.js" */
 import { count } from "./format.js";
 import { html } from "./preact.js";
-import { cellText, isNumber } from "./sql_cells.js";
+import { cellText, findMeasures } from "./sql_cells.js";
 import { userText } from "./widgets.js";
 
 const MAX_BARS = 15;
@@ -13,13 +13,13 @@ const valueFormat = new Intl.NumberFormat("en", { maximumSignificantDigits: 6, m
 /** @typedef {{ labels: string[], measures: { name: string, values: (number | null)[] }[] }} Bars */
 
 /**
- * The first column must be text, and the columns without numbers must tell the rows apart.
+ * The first column must be text or an id, and the columns without numbers must tell the rows apart.
  * @param {SqlResult} result
  * @returns {Bars | null}
  */
 export function findBars({ columns, rows }) {
   const cells = columns.map((_, index) => rows.map((row) => row[index] ?? "null"));
-  const numeric = cells.map((column) => column.some(isNumber) && column.every((cell) => cell === "null" || isNumber(cell)));
+  const numeric = findMeasures({ columns, rows });
   const measures = columns.flatMap((name, index) =>
     numeric[index] ? [{ name, values: (cells[index] ?? []).map((cell) => (cell === "null" ? null : Number(cell))) }] : []);
   const categories = rows.map((row) => row.filter((_, index) => !numeric[index]));

@@ -39,8 +39,8 @@ function truncationNote({ rows, live }) {
   return `The page and its exports have only the ${live.has_keys ? "first" : "newest"} ${count(rows.length)} of ${plural(live.total, "row")}.`;
 }
 
-/** @param {{ result: SqlResult, seconds?: number, live: boolean, zone: string }} props `live`: the result is still being updated. */
-export function ResultView({ result, seconds, live, zone }) {
+/** @param {{ result: SqlResult, seconds?: number, live: boolean, stale: boolean, query: string, zone: string }} props `live`: its query still runs. */
+export function ResultView({ result, seconds, live, stale, query, zone }) {
   return useMemo(() => {
     const { rows, truncated, warnings } = result;
     const columns = result.columns.map((name, index) => {
@@ -54,7 +54,7 @@ export function ResultView({ result, seconds, live, zone }) {
     const bars = series.length === 0 && findBars(result);
     const actions = html`
       <div class="actions">
-        ${result.live && (live ? badge("good", "Live") : badge("neutral", "Stopped"))}
+        ${result.live && (!live ? badge("neutral", "Stopped") : stale ? badge("warning", "Stale") : badge("good", "Live"))}
         <span class="muted" role=${live ? null : "status"}>${plural(rows.length, "row")}${seconds !== undefined && ` in ${seconds.toFixed(1)} s`}</span>
         <button type="button" onClick=${() => saveFile("result.csv", csvLines(result))}>Export CSV</button>
         <button type="button" onClick=${() => saveFile("result.jsonl", jsonLines(result))}>Export JSON</button>
@@ -67,11 +67,11 @@ export function ResultView({ result, seconds, live, zone }) {
       </div>`;
     const list = table({ label: "Rows", rows: [...rows.keys()], rowKey: (row) => row, columns, empty: "No rows." });
     return html`
-      <div class="stack">
+      <div class="stack ${stale ? "sql-stale" : ""}">
         ${notice("warning", "Check this result", truncated ? [truncationNote(result), ...warnings] : warnings)}
-        ${series.length > 0 && html`<div key="lines">${card("Chart", h(SqlChart, { series, zone }))}</div>`}
+        ${series.length > 0 && html`<div key="lines">${card("Chart", h(SqlChart, { series, query, zone }))}</div>`}
         ${bars && html`<div key="bars">${card("Chart", sqlBars(bars))}</div>`}
         <div key="rows">${card("Result", [list, order], actions)}</div>
       </div>`;
-  }, [result, live]);
+  }, [result, live, stale]);
 }

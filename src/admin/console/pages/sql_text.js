@@ -19,14 +19,23 @@ export function quoted(name) {
 const isComment = (token) => token.startsWith("--") || token.startsWith("/*");
 /** @param {string} token */
 const isBlank = (token) => isComment(token) || token.trim() === "";
+/** @param {string} text */
+const firstWord = (text) => text.match(TOKEN)?.find((token) => !isBlank(token)) ?? "";
 
 /**
  * Whether the statement is a query that may have a live result or become a view.
  * @param {string} text
  */
 export function isSelect(text) {
-  const first = text.match(TOKEN)?.find((token) => !isBlank(token)) ?? "";
-  return !/^(create|describe|drop|explain|show|summarize)$/i.test(first);
+  return !/^(create|describe|drop|explain|show|summarize)$/i.test(firstWord(text));
+}
+
+/**
+ * Whether the statement would create or drop something.
+ * @param {string} text
+ */
+export function isChange(text) {
+  return /^(create|drop)$/i.test(firstWord(text));
 }
 
 /**

@@ -9,7 +9,7 @@ import { h, html, useLayoutEffect } from "./preact.js";
 import { cellText } from "./sql_cells.js";
 import { useQuery } from "./sql_query.js";
 import { highlighted, quoted, withoutEnd } from "./sql_text.js";
-import { notice } from "./widgets.js";
+import { notice, withRecordLinks } from "./widgets.js";
 
 // The planning may take as long as any query.
 const CHANGE_TIMEOUT_MS = 3_700_000;
@@ -29,7 +29,7 @@ async function sendChange({ verb, name, statement }, { request, done }, confirm)
 
 /** @param {string} message */
 export function queryError(message) {
-  return html`<pre class="notice bad" role="alert">${visible(message)}</pre>`;
+  return html`<pre class="notice bad" role="alert">${withRecordLinks(message)}</pre>`;
 }
 
 /**
@@ -70,7 +70,10 @@ export function ViewChangeDialog(props) {
   const effect = {
     create: html`<p>Connect keeps the result up to date in a new topic of the view's name. The time zone is ${request.time_zone},
       unless the statement sets <code>view.time.zone</code>.</p>`,
-    replace: lossNotice("A changed query builds the view again from the records that exist now. An existing view keeps its time zone."),
+    replace: [
+      lossNotice("A changed query builds the view again from the records that exist now. An existing view keeps its time zone."),
+      notice("warning", "The view loses these properties, unless you repeat them in WITH (…)", change.removed_properties ?? []),
+    ],
     drop: lossNotice(change.deletes_topic
       ? "The view, its state and its topic will be deleted."
       : "The view and its state will be deleted. Its topic stays, with the last result."),

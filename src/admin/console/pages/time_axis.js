@@ -81,11 +81,23 @@ export function timeTicks(start, end, least, wallOf) {
 const commonDivisor = (left, right) => (right === 0 ? left : commonDivisor(right, left % right));
 
 /**
+ * The width that the query's only `date_trunc` or `time_bucket` gives its buckets, or null.
+ * @param {string} query
+ */
+function widthInQuery(query) {
+  const calls = [...query.matchAll(/(?:date_?trunc|time_bucket)\s*\(\s*(?:interval\s*)?'?(\d*)[\s']*([a-z]+?)s?\b/gi)];
+  const [, factor, unit = ""] = calls[0] ?? [];
+  const units = new Map([["second", SECOND], ["minute", MINUTE], ["hour", HOUR], ["day", DAY], ["week", 7 * DAY]]);
+  return calls.length === 1 ? (Number(factor) || 1) * (units.get(unit.toLowerCase()) ?? 0) || null : null;
+}
+
+/**
  * The width of the buckets that these sorted times begin, or null if they look like the times of single events.
  * @param {number[]} times
  * @param {(time: number) => number} wallOf
+ * @param {string} query The distances between a few rows may all be several buckets.
  */
-export function bucketWidth(times, wallOf) {
+export function bucketWidth(times, wallOf, query) {
   const distances = (/** @type {number[]} */ all) => all.slice(1).map((one, index) => Math.abs(one - (all[index] ?? one)));
   const walls = times.map(wallOf);
   if (walls.every((wall) => wall % DAY === 0 && new Date(wall).getUTCDate() === 1)) {
@@ -94,5 +106,9 @@ export function bucketWidth(times, wallOf) {
   }
   // Days follow the zone's clock, and short buckets may not.
   const width = Math.max(distances(walls).reduce(commonDivisor, 0), distances(times).reduce(commonDivisor, 0));
-  return width >= SECOND ? width : null;
+  const named = widthInQuery(query);
+  if (named && width % named === 0) return named;
+  if (width < SECOND) return null;
+  // Nobody counts in buckets of 7 minutes or 3 days.
+  return DAY % width === 0 || width === 7 * DAY ? width : ([DAY, HOUR, MINUTE, SECOND].find((unit) => width % unit === 0) ?? null);
 }

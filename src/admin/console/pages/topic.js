@@ -2,7 +2,7 @@
 
 /** @import { PageProps } from "./router.js" */
 /** @import { Partition, Topic, TopicSetting } from "./types.js" */
-import { UNKNOWN, bytes, count, matches, rate } from "./format.js";
+import { UNKNOWN, bytes, count, matches, rate, withUnit } from "./format.js";
 import { ChangeButton } from "./forms.js";
 import { useResource } from "./poll.js";
 import { h, html, useRef } from "./preact.js";
@@ -90,17 +90,16 @@ function groupTable(topic) {
 }
 
 /** @param {TopicSetting} setting */
-function settingValue({ value, sensitive }) {
+function settingValue({ name, value, sensitive }) {
   if (sensitive) return tag("Hidden");
   if (!value) return html`<span class="muted">${value === null ? "not set" : "empty"}</span>`;
-  return html`<code class="wrap">${userText(value)}</code>`;
+  return html`<code class="wrap">${userText(value)}</code> <span class="muted">${withUnit(name, value)}</span>`;
 }
 
 /** @param {PageProps & { name: string, denial: string | null }} props */
 function Settings({ name, parameters, denial }) {
   const search = parameters.get("q") ?? "";
   const resource = useResource("topic/settings", { name }, { intervalMs: 10_000 });
-  const { reload } = resource;
   return loaded(resource, ({ settings }) => {
     const own = (/** @type {TopicSetting} */ setting) => setting.source === "topic";
     const list = table({
@@ -119,7 +118,7 @@ function Settings({ name, parameters, denial }) {
         },
       ],
     });
-    const edit = h(ChangeButton, { label: "Edit", denial, dialog: (close) => h(ConfigureTopicDialog, { name, settings, reload, close }) });
+    const edit = h(ChangeButton, { label: "Edit", denial, dialog: (close) => h(ConfigureTopicDialog, { name, settings, close }) });
     return card("Settings", list, html`<div class="actions">${searchBox("Search settings", parameters)}${edit}</div>`);
   });
 }

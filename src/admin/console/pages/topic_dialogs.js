@@ -10,6 +10,8 @@ import { h, html, useState } from "./preact.js";
 import { href } from "./router.js";
 import { control, loaded } from "./widgets.js";
 
+const UNITS_HINT = "Times and sizes may have a unit, as in 12h, 7d and 10GB.";
+
 /** @param {{ close: () => void }} props */
 export function CreateTopicDialog({ close }) {
   const { values, bind } = useFields({ name: "", partitions: "", replicas: "", settings: "" });
@@ -25,13 +27,13 @@ export function CreateTopicDialog({ close }) {
       numberField("Partitions", { placeholder: "Default", ...bind("partitions") }),
       numberField("Replicas", { placeholder: "Default", ...bind("replicas") }),
     ),
-    textArea("Settings", { placeholder: "retention.ms=86400000", ...bind("settings") }, "One name=value on each line."),
+    textArea("Settings", { placeholder: "retention.ms=1d", ...bind("settings") }, `One name=value on each line. ${UNITS_HINT}`),
   ];
   return h(ActionDialog, { title: "New topic", verb: "Create", body, send, close });
 }
 
-/** @param {{ name: string, settings: TopicSetting[], reload: () => void, close: () => void }} props */
-export function ConfigureTopicDialog({ name, settings: current, reload, close }) {
+/** @param {{ name: string, settings: TopicSetting[], close: () => void }} props */
+export function ConfigureTopicDialog({ name, settings: current, close }) {
   // Edits are relative to the settings at the opening, however they change meanwhile.
   const [settings] = useState(() => current.toSorted((left, right) => Number(right.source === "topic") - Number(left.source === "topic")));
   // Null stands for the default.
@@ -66,9 +68,8 @@ export function ConfigureTopicDialog({ name, settings: current, reload, close })
     const config = Object.fromEntries([...edits].filter(([, value]) => value !== null));
     const reset = [...edits.keys()].filter((setting) => edits.get(setting) === null);
     await post("topic/configure", { name, config, reset, confirm });
-    reload();
   };
-  const body = html`<div key="list" class="topic-settings">${settings.map(row)}</div>`;
+  const body = html`<p class="muted">${UNITS_HINT}</p><div key="list" class="topic-settings">${settings.map(row)}</div>`;
   const verb = edits.size > 0 ? `Save ${plural(edits.size, "change")}` : "Save";
   return h(ActionDialog, { title: "Edit settings", verb, body, send, close, confirmLosses: name, ready: edits.size > 0 });
 }

@@ -209,7 +209,7 @@ export interface Field {
   text: string;
   size_bytes: number;
   truncated: boolean;
-  row?: { format: "text" | "json"; text: string; truncated: boolean };
+  row?: { format: "text" | "json"; text: string; truncated: boolean; exact?: boolean };
   schema_id?: number;
   message?: string;
   guessed?: boolean;
@@ -225,8 +225,10 @@ export interface KafkaRecord {
   timestamp_ms: string | null;
   key: Field | null;
   value: Field | null;
-  headers: { name: string; value: Field | null }[];
+  headers: { name: string; value: Field | null; describes_failure?: boolean }[];
   omitted_headers: number;
+  /** A reference is a share group's letter without a copy of its job. */
+  dead_letter: { topic: string | null; reason: string | null; is_reference: boolean } | null;
 }
 
 export interface RecordQuery {
@@ -251,8 +253,8 @@ export interface SqlResult {
   rows: string[][];
   truncated: boolean;
   warnings: string[];
-  /** Only of a live query. The total includes the rows that were left out. */
-  live?: { total: number; has_keys: boolean };
+  /** Only of a live query. The total includes the rows that were left out. `stale` names a view among its inputs that isn't up to date. */
+  live?: { total: number; has_keys: boolean; stale: string | null };
 }
 
 /** A statement that the page must confirm, and then send to "view/change". */
@@ -260,6 +262,7 @@ export interface ViewChange {
   verb: "create" | "replace" | "drop";
   name: string;
   deletes_topic: boolean;
+  removed_properties?: string[];
   statement: string;
 }
 
@@ -325,14 +328,12 @@ export interface LoginMethods {
   clusters: string[];
 }
 
-/** Only the preview of a reset has the last three. */
+/** Only the preview of a reset has `to`. */
 export interface OffsetChange {
   topic: string;
   partition: number;
   from: string | null;
   to?: string;
-  start_offset?: string;
-  end_offset?: string;
 }
 
 export interface Schema {
@@ -375,7 +376,7 @@ export interface GetRoutes {
   group: Group;
   clients: { users: UserTraffic[]; clients: ClientTraffic[] };
   "group/offsets": { members: number; offsets: OffsetChange[] };
-  "group/preview": { members: number; offsets: OffsetChange[] };
+  "group/preview": { members: number; offsets: OffsetChange[]; skipped: number; repeated: number; warning: string | null };
   subjects: { subjects: string[] };
   subject: { versions: number[]; compatibility: string | null };
   schema: Schema;

@@ -29,6 +29,18 @@ export function nameLink(page, name, parameters = {}) {
 }
 
 /**
+ * A message in which the place of a record is a link to it.
+ * @param {string} message
+ * @returns {Content}
+ */
+export function withRecordLinks(message) {
+  return visible(message).split(/(offset \d+ in partition \d+ of '[\w.-]+')/).map((part, index) => {
+    const [, offset, partition, name] = /(\d+) in partition (\d+) of '(.*)'/.exec(part) ?? [];
+    return index % 2 === 0 ? part : html`<a href=${href("topic", { name, partition, from: "offset", offset })}>${part}</a>`;
+  });
+}
+
+/**
  * @param {Tone} tone
  * @param {string} text
  */
@@ -61,7 +73,7 @@ export function stateBadge(state, problems = []) {
  * @param {string[]} problems
  */
 export function statusCell(status, problems) {
-  return [status, problems.map((problem) => html`<div class="problem">${visible(problem)}</div>`)];
+  return [status, problems.map((problem) => html`<div class="problem">${withRecordLinks(problem)}</div>`)];
 }
 
 /**
@@ -73,7 +85,7 @@ export function statusCell(status, problems) {
 export function notice(tone, title, items) {
   if (items.length === 0) return null;
   /** @param {Content[]} part */
-  const list = (part) => html`<ul>${part.map((item) => html`<li>${typeof item === "string" ? visible(item) : item}</li>`)}</ul>`;
+  const list = (part) => html`<ul>${part.map((item) => html`<li>${typeof item === "string" ? withRecordLinks(item) : item}</li>`)}</ul>`;
   const rest = items.slice(MAX_LISTED);
   return html`
     <section class="notice ${tone}" aria-label=${title}>
@@ -102,17 +114,17 @@ export function placeholder(title, explanation = null) {
 }
 
 /**
- * Renders a resource's data below its warnings, or says why there is none.
+ * Renders a resource's data below its warnings, or says why there is none. Stale data is dimmed.
  * @template {object} T
  * @param {Resource<T>} resource
  * @param {(data: T) => Content} view
  * @param {boolean} withWarnings False if the page shows the same warnings already.
  * @returns {Content}
  */
-export function loaded({ data, error, reload }, view, withWarnings = true) {
+export function loaded({ data, error, current, reload }, view, withWarnings = true) {
   if (data) {
     const { warnings = [] } = /** @type {{ warnings?: string[] }} */ (data);
-    return html`<div class="stack">${withWarnings && notice("warning", "Some data is missing", warnings)}${view(data)}</div>`;
+    return html`<div class="stack" aria-busy=${!current}>${withWarnings && notice("warning", "Some data is missing", warnings)}${view(data)}</div>`;
   }
   if (!error || error.code === "starting") return html`<p class="placeholder loading" role="status">Loading…</p>`;
   return html`

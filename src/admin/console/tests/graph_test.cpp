@@ -157,7 +157,7 @@ TEST_F(Pipeline, MarksOnlyGroupsThatAreStuck) {
   EXPECT_THAT(in_trouble(), ElementsAre("dead", "stuck"));
 }
 
-TEST_F(Pipeline, LagIsUnknownWithoutACommitAndLeavesOutDeletedRecords) {
+TEST_F(Pipeline, LagCountsAllRecordsWithoutACommitAndLeavesOutDeletedOnes) {
   for (const std::int64_t second : {1, 2, 100}) {
     set_end("t", 10);
     commit("g", "t", 10);
@@ -166,11 +166,37 @@ TEST_F(Pipeline, LagIsUnknownWithoutACommitAndLeavesOutDeletedRecords) {
     raw_.topics["purged"].partitions[partition_id(0)] = {.start_offset = 1000, .end_offset = 1000};
     commit("h", "purged", 10);
     sample_at(second);
-    EXPECT_EQ(last_.groups["g"].lag, std::nullopt);
+    EXPECT_EQ(last_.groups["g"].lag, 500 + second);
     EXPECT_EQ(last_.groups["g"].problems.empty(), second < 100);
   }
   EXPECT_EQ(last_.groups["h"].lag, 0);
   EXPECT_THAT(last_.groups["h"].problems, ElementsAre());
+}
+
+TEST_F(Pipeline, AResetIsNoRateButConsumersWithoutMembershipHaveOne) {
+  for (const std::int64_t second : {1, 2, 3}) {
+    set_end("t", 1000);
+    commit("reset", "t", second == 1 ? 0 : 1000, "");
+    commit("assigning", "t", 10 * second, "");
+    sample_at(second);
+    if (second > 1) EXPECT_EQ(last_.groups["reset"].rate, 0);
+  }
+  EXPECT_GT(last_.groups["assigning"].rate, 0);
+}
+
+TEST_F(Pipeline, AViewWhoseInputViewWasDeletedHasAProblem) {
+  connectors_ = {{.name = "top", .class_name = "MaterializedView", .state = "RUNNING", .topics = {"top"}},
+                 {.name = "base", .class_name = "MaterializedView", .state = "RUNNING", .topics = {"base"}}};
+  raw_.views["top"] = {.inputs = {{"base", {}}}, .input_views = {"base"}};
+  sample_at(1);
+  const auto problems = [&] {
+    return build_graph(last_, {std::make_shared<connect_sample>(connectors_)}).nodes.at("connector:0:top").problems;
+  };
+  EXPECT_THAT(problems(), ElementsAre());
+  connectors_.pop_back();
+  EXPECT_THAT(problems(), ElementsAre(::testing::HasSubstr("the view 'base'")));
+  // The workers that don't respond may run it.
+  EXPECT_THAT(whole().nodes.at("connector:1:top").problems, ElementsAre());
 }
 
 TEST_F(Pipeline, KeepsTroubleWhenItIsNarrowed) {

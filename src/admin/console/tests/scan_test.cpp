@@ -67,12 +67,14 @@ TEST(Scan, PagesReturnEveryMatchOnceInBothDirections) {
       record_decoder decoder({.filter = filter}, std::nullopt);
       offset_lists found;
       std::string stopped;
+      std::size_t scanned = 0;
       for (int pages = 0; stopped != "end"; ++pages) {
         ASSERT_LT(pages, 1000);
         auto page =
             (is_forwards ? scan_forwards : scan_backwards)(partitions, reader_of(logs), decoder, limits).value();
         ASSERT_LE(page.records.size(), limits.matches);
         ASSERT_LE(page.scanned, 2 * limits.records);
+        scanned += page.scanned;
         if (!is_forwards) std::ranges::reverse(page.records);
         for (const shown_record& record : page.records) {
           auto& list = found[record.partition];
@@ -82,6 +84,9 @@ TEST(Scan, PagesReturnEveryMatchOnceInBothDirections) {
           partition.from = partition.to = is_forwards ? partition.to : partition.from;
         stopped = page.stopped;
       }
+      std::size_t stored = 0;
+      for (const auto& [id, log] : logs) stored += log.size();
+      EXPECT_EQ(scanned, stored);
       EXPECT_EQ(found, expected) << (is_forwards ? "forwards" : "backwards");
     }
   }

@@ -171,6 +171,51 @@ class OneNode(unittest.TestCase):
         self.tool("produce", "halves", "-p", 1, stdin="a\nb\n")
         self.tool("group", "reset", "partial", "--topic", "halves:0", "--to", "earliest", "--execute")
         self.console.until("group", lambda it: it["lag"] == 2, name="partial")
+        preview = self.console.get("group/preview", name="partial", to="latest")
+        self.assertEqual(([row["to"] for row in preview["offsets"]], preview["skipped"]), (["0", "2"], 2))
+        planned = json.loads(self.tool("--output", "json", "group", "reset", "partial", "--to", "latest"))
+        self.assertEqual([row["to"] for row in planned], [0, 2])
+
+    def test_settings_take_units_and_the_next_response_shows_a_change(self) -> None:
+        self.console.until("topics", bool)
+        self.console.post("topic/create", name="sized", config={"retention.ms": "1d"})
+        self.assertEqual(self.console.get("topic", name="sized")["records"], 0)
+        self.console.post("topic/configure", name="sized", config={"retention.bytes": "10GB"}, confirm="sized")
+        settings = {one["name"]: one["value"] for one in self.console.get("topic/settings", name="sized")["settings"]}
+        self.assertEqual((settings["retention.ms"], settings["retention.bytes"]), ("86400000", str(10 << 30)))
+
+    def test_a_repeated_change_is_made_once_or_refused(self) -> None:
+        def produce(key: str, **headers: str) -> tuple[int, Any]:
+            status, body = self.console.ask("POST", "/api/record/produce", {"topic": "once", "value": "v"},
+                                            Idempotency_Key=key, **headers)
+            return status, body.get("offset")
+
+        self.assertEqual(produce("a"), (404, None))
+        self.tool("topic", "create", "once", "-p", 1)
+        self.assertEqual([produce("a"), produce("a", Idempotency_Age="5"), produce("b", Idempotency_Age="5")],
+                         [(200, "0"), (200, "0"), (200, "1")])
+        # The first attempt went to an earlier process.
+        self.assertEqual(produce("c", Idempotency_Age="86400000"), (409, None))
+
+    def test_a_start_by_time_lists_no_older_record(self) -> None:
+        self.tool("topic", "create", "late", "-p", 1, "-c", "retention.ms=-1")
+        self.tool("produce", "late", "--json",
+                  stdin="".join(json.dumps({"timestamp": ms, "value": str(ms)}) for ms in (10, 30, 15, 40, 5, 50)))
+        self.assertEqual(values(self.console.pages("newer", topic="late", limit=1, time_ms="20", **{"from": "time"})),
+                         ["30", "40", "50"])
+
+    def test_springs_dead_letter_goes_back_and_never_into_its_own_topic(self) -> None:
+        self.tool("topic", "create", "sprung", "sprung-dlt", "-p", 3)
+        headers = {"own": "1", "kafka_dlt-original-topic": "sprung", "kafka_dlt-exception-message": "failed",
+                   "kafka_dlt-original-partition": {"base64": base64.b64encode((2).to_bytes(4, "big")).decode()}}
+        self.tool("produce", "sprung-dlt", "-p", 0, "--json",
+                  stdin=json.dumps({"key": "k", "value": "v", "headers": headers}))
+        place = {"topic": "sprung-dlt", "partition": 0, "offset": "0"}
+        self.assertEqual(self.console.get("record", **place)["dead_letter"],
+                         {"topic": "sprung", "reason": "failed", "is_reference": False})
+        self.assertEqual(self.console.ask("POST", "/api/record/resend", {**place, "target": "sprung-dlt"})[0], 400)
+        self.console.post("record/resend", **place, target="sprung")
+        self.assertEqual([(one["partition"], one["headers"]) for one in self.stored("sprung")], [(2, [["own", "1"]])])
 
     def test_share_groups_have_members_and_lag(self) -> None:
         self.tool("topic", "create", "jobs", "-p", 1)

@@ -1,12 +1,10 @@
-#include "admin/cli/admin/letter_choice.hpp"
+#include "admin/operations/letter_choice.hpp"
 
 #include <fmt/format.h>
 
 #include <charconv>
 
-#include "admin/cli/text/timestamps.hpp"
-
-namespace moldau::cli {
+namespace moldau::operations {
 namespace {
 
 template <typename Number>
@@ -17,9 +15,10 @@ bool read_letter_number(std::string_view text, Number& into) {
 
 }  // namespace
 
-result<letter_choice> letter_choice::from(const group_arguments& told) {
+result<letter_choice> letter_choice::from(const std::vector<std::string>& ranges, std::int64_t since_ms,
+                                          std::int64_t until_ms) {
   letter_choice out;
-  for (const std::string_view text : told.letters) {
+  for (const std::string_view text : ranges) {
     letter_range range{.text = std::string(text)};
     const auto colon = text.find(':');
     const std::string_view offsets = text.substr(colon + 1);
@@ -32,13 +31,8 @@ result<letter_choice> letter_choice::from(const group_arguments& told) {
     }
     out.ranges_.push_back(std::move(range));
   }
-  const auto parse_time = [](std::string_view text) { return parse_timestamp(text.substr(text.starts_with('@'))); };
-  if (told.since) {
-    MOLDAU_TRY_ASSIGN(out.since_ms_, parse_time(*told.since));
-  }
-  if (told.until) {
-    MOLDAU_TRY_ASSIGN(out.until_ms_, parse_time(*told.until));
-  }
+  out.since_ms_ = since_ms;
+  out.until_ms_ = until_ms;
   return out;
 }
 
@@ -61,4 +55,4 @@ std::vector<std::string> letter_choice::unmatched() const {
   return out;
 }
 
-}  // namespace moldau::cli
+}  // namespace moldau::operations

@@ -1,11 +1,11 @@
-#include "admin/cli/admin/offset_ranges.hpp"
+#include "admin/operations/offset_ranges.hpp"
 
 #include <gtest/gtest.h>
 
 #include <random>
 #include <set>
 
-namespace moldau::cli {
+namespace moldau::operations {
 namespace {
 
 TEST(OffsetRanges, EqualAPlainSetAfterRandomChanges) {
@@ -39,4 +39,4 @@ TEST(OffsetRanges, DropOnlyWholeRangesBelowAnOffset) {
 }
 
 }  // namespace
-}  // namespace moldau::cli
+}  // namespace moldau::operations

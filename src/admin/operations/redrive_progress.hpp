@@ -1,19 +1,20 @@
 #pragma once
 
+#include <functional>
 #include <map>
 #include <optional>
 #include <set>
 #include <string>
 #include <vector>
 
-#include "admin/cli/admin/dead_letter.hpp"
-#include "admin/cli/admin/offset_ranges.hpp"
-#include "admin/cli/text/json_text.hpp"
+#include "admin/operations/dead_letter.hpp"
+#include "admin/operations/json.hpp"
+#include "admin/operations/offset_ranges.hpp"
 #include "core/config/topic_origin.hpp"
 #include "moldau/client/admin.hpp"
 #include "moldau/client/producer.hpp"
 
-namespace moldau::cli {
+namespace moldau::operations {
 
 /// Remembers which dead letters of a share group have been sent back or discarded.
 ///
@@ -30,7 +31,8 @@ class redrive_progress {
   redrive_progress(std::string group, const client::described_topic& letter_topic, client::admin& admin,
                    client::consumer& letters, client::producer& producer, record_finder& records);
 
-  [[nodiscard]] result<void> load();
+  /// `note` is told of letters that were deleted or replaced.
+  [[nodiscard]] result<void> load(const std::function<void(const std::string&)>& note);
   /// Creates the topic and stores the progress as it is, which shows a missing right before any job is sent.
   [[nodiscard]] result<void> prepare_to_save();
   [[nodiscard]] result<void> save();
@@ -105,4 +107,4 @@ class redrive_progress {
   std::set<topic_partition> unsaved_;
 };
 
-}  // namespace moldau::cli
+}  // namespace moldau::operations

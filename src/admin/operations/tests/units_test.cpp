@@ -1,15 +1,16 @@
-#include "admin/cli/text/units.hpp"
+#include "admin/operations/units.hpp"
 
 #include <gtest/gtest.h>
 
 #include <map>
 #include <string>
 
-namespace moldau::cli {
+namespace moldau::operations {
 namespace {
 
 TEST(Units, ConvertExactlyOrNotAtAll) {
-  for (const char* text : {"10G", "10g", "10GB", "10Gi", "10GiB"}) EXPECT_EQ(to_bytes_text(text), "10737418240");
+  for (const char* text : {"10G", "10g", "10GB", "10 GB", "10Gi", "10GiB"})
+    EXPECT_EQ(to_bytes_text(text), "10737418240");
   EXPECT_EQ(to_bytes_text("1.5K"), "1536");
   EXPECT_EQ(to_milliseconds_text("7d"), "604800000");
   EXPECT_EQ(to_seconds_text("1.5m"), "90");
@@ -24,11 +25,11 @@ TEST(Units, FollowThePropertysNameAndLeaveAPluginsValueAlone) {
                                                     {"retention.bytes", "1048576"},
                                                     {"producer_byte_rate", "1024"},
                                                     {"plugin.wait.ms", "1m"}};
-  EXPECT_EQ(parse_properties_with_units(
-                {"retention.ms=1m", "retention.bytes=1m", "producer_byte_rate=1K", "plugin.wait.ms=1m"})
-                .value(),
-            expected);
+  std::map<std::string, std::string> typed{
+      {"retention.ms", "1m"}, {"retention.bytes", "1m"}, {"producer_byte_rate", "1K"}, {"plugin.wait.ms", "1m"}};
+  convert_units(typed);
+  EXPECT_EQ(typed, expected);
 }
 
 }  // namespace
-}  // namespace moldau::cli
+}  // namespace moldau::operations

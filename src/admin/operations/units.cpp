@@ -1,24 +1,26 @@
-#include "admin/cli/text/units.hpp"
+#include "admin/operations/units.hpp"
 
 #include <algorithm>
 #include <charconv>
 #include <cstddef>
+#include <cstdint>
 #include <string_view>
 #include <utility>
 
-#include "admin/cli/context.hpp"
 #include "core/config/definition.hpp"
 #include "core/config/text.hpp"
 
-namespace moldau::cli {
+namespace moldau::operations {
 namespace {
 
+/// A space may come before the unit.
 std::string_view unit_suffix(std::string_view text) {
-  return text.substr(std::min(text.find_first_not_of("0123456789."), text.size()));
+  text.remove_prefix(std::min(text.find_first_not_of("0123456789."), text.size()));
+  return text.substr(text.starts_with(' ') ? 1 : 0);
 }
 
 std::string scale_amount(const std::string& text, std::int64_t factor, std::int64_t divisor) {
-  std::string digits = text.substr(0, text.size() - unit_suffix(text).size());
+  std::string digits = text.substr(0, text.find_first_not_of("0123456789."));
   if (const std::size_t point = digits.find('.'); point != std::string::npos) {
     digits.erase(point, 1);
     for (std::size_t i = point; i < digits.size(); ++i) {
@@ -83,10 +85,4 @@ void convert_units(std::map<std::string, std::string>& properties) {
   }
 }
 
-result<std::map<std::string, std::string>> parse_properties_with_units(const std::vector<std::string>& pairs) {
-  MOLDAU_TRY_ASSIGN(auto out, parse_pairs(pairs));
-  convert_units(out);
-  return out;
-}
-
-}  // namespace moldau::cli
+}  // namespace moldau::operations

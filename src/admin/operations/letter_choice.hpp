@@ -4,16 +4,16 @@
 #include <string>
 #include <vector>
 
-#include "admin/cli/admin/dead_letter.hpp"
-#include "admin/cli/commands.hpp"
+#include "admin/operations/dead_letter.hpp"
 
-namespace moldau::cli {
+namespace moldau::operations {
 
 /// The dead letters that `--letter`, `--since` and `--until` choose; all of them by default.
 class letter_choice {
  public:
-  /// Errors: `invalid_argument`.
-  [[nodiscard]] static result<letter_choice> from(const group_arguments& told);
+  /// Each range is "partition:offset" or "partition:first-last". Errors: `invalid_argument`.
+  [[nodiscard]] static result<letter_choice> from(const std::vector<std::string>& ranges, std::int64_t since_ms,
+                                                  std::int64_t until_ms);
 
   /// Call it for each letter that could be sent.
   [[nodiscard]] bool chooses(const job_origin& letter, std::int64_t timestamp_ms);
@@ -34,4 +34,4 @@ class letter_choice {
   std::int64_t until_ms_ = INT64_MAX;
 };
 
-}  // namespace moldau::cli
+}  // namespace moldau::operations

@@ -1,4 +1,4 @@
-#include "admin/cli/admin/dead_letter.hpp"
+#include "admin/operations/dead_letter.hpp"
 
 #include <fmt/format.h>
 
@@ -9,7 +9,7 @@
 
 #include "core/wire/job_checksum.hpp"
 
-namespace moldau::cli {
+namespace moldau::operations {
 namespace {
 
 constexpr std::string_view letter_header_prefix = "__dlq.errors.";
@@ -134,4 +134,4 @@ result<void> record_finder::poll(const topic_partition& partition) {
   return fail(errc::timed_out, fmt::format("{}-{} can't be read", partition.topic, partition.partition.value()));
 }
 
-}  // namespace moldau::cli
+}  // namespace moldau::operations

@@ -11,7 +11,7 @@
 #include "moldau/core/topic_partition.hpp"
 
 /// Finds the jobs that a share group's dead letters stand for.
-namespace moldau::cli {
+namespace moldau::operations {
 
 /// The place of a dead letter's job.
 struct job_origin {
@@ -60,4 +60,4 @@ class record_finder {
   client::polled last_poll_;
 };
 
-}  // namespace moldau::cli
+}  // namespace moldau::operations

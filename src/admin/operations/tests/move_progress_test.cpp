@@ -1,9 +1,9 @@
-#include "admin/cli/cluster/move_progress.hpp"
+#include "admin/operations/move_progress.hpp"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-namespace moldau::cli {
+namespace moldau::operations {
 namespace {
 
 /// Two partitions of 100 MiB move from broker 1 to broker 2, one after the other.
@@ -49,4 +49,4 @@ TEST_F(MoveProgress, NamesTheReasonWhyMovesAreStuck) {
 }
 
 }  // namespace
-}  // namespace moldau::cli
+}  // namespace moldau::operations

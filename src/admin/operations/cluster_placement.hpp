@@ -11,7 +11,7 @@
 #include "server/balance/plan.hpp"
 
 /// Reads where replicas are and how large, for the commands that move them.
-namespace moldau::cli {
+namespace moldau::operations {
 
 struct disk_usage {
   /// All registered brokers. One that doesn't respond counts as down.
@@ -42,4 +42,4 @@ struct placement {
 /// "1,2,3"
 [[nodiscard]] std::string format_brokers(const std::vector<broker_id>& ids);
 
-}  // namespace moldau::cli
+}  // namespace moldau::operations

@@ -13,7 +13,7 @@
 #include "moldau/core/result.hpp"
 #include "server/balance/plan.hpp"
 
-namespace moldau::cli {
+namespace moldau::operations {
 
 /// Sets and removes the replication throttles of moves. Every call may be repeated after a failure.
 ///
@@ -44,4 +44,4 @@ class move_throttles {
   std::map<broker_id, std::int64_t> rates_;
 };
 
-}  // namespace moldau::cli
+}  // namespace moldau::operations

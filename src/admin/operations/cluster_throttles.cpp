@@ -1,11 +1,11 @@
-#include "admin/cli/cluster/cluster_throttles.hpp"
+#include "admin/operations/cluster_throttles.hpp"
 
 #include <algorithm>
 
-#include "admin/cli/cluster/cluster_placement.hpp"
+#include "admin/operations/cluster_placement.hpp"
 #include "server/balance/throttles.hpp"
 
-namespace moldau::cli {
+namespace moldau::operations {
 
 result<void> move_throttles::load() {
   MOLDAU_TRY_ASSIGN(const auto names, read_topic_names(admin_));
@@ -89,4 +89,4 @@ result<std::vector<broker_id>> move_throttles::set_rates(std::int64_t bytes_per_
   return unreached;
 }
 
-}  // namespace moldau::cli
+}  // namespace moldau::operations

@@ -8,10 +8,10 @@
 #include <utility>
 #include <vector>
 
-#include "admin/cli/cluster/cluster_placement.hpp"
+#include "admin/operations/cluster_placement.hpp"
 #include "server/balance/plan.hpp"
 
-namespace moldau::cli {
+namespace moldau::operations {
 
 /// Why a move copies nothing: a broker is down, or a disk is full. Empty if neither is the case.
 [[nodiscard]] std::string find_pause(const balance::move& one, const disk_usage& disks);
@@ -41,4 +41,4 @@ class move_progress {
   std::string obstacle_;
 };
 
-}  // namespace moldau::cli
+}  // namespace moldau::operations

@@ -5,7 +5,7 @@
 #include <iterator>
 #include <map>
 
-namespace moldau::cli {
+namespace moldau::operations {
 
 /// A set of offsets.
 class offset_ranges {
@@ -36,6 +36,15 @@ class offset_ranges {
     return after == ranges_.begin() ? from : std::max(from, std::prev(after)->second);
   }
   [[nodiscard]] bool contains(std::int64_t at) const { return first_missing(at) != at; }
+  /// The number of offsets in the set from `first` up to, but without, `end`.
+  [[nodiscard]] std::int64_t count(std::int64_t first, std::int64_t end) const {
+    std::int64_t out = 0;
+    auto at = ranges_.upper_bound(first);
+    if (at != ranges_.begin()) --at;
+    for (; at != ranges_.end() && at->first < end; ++at)
+      out += std::max<std::int64_t>(std::min(at->second, end) - std::max(at->first, first), 0);
+    return out;
+  }
   /// The offset after the last one; 0 for an empty set.
   [[nodiscard]] std::int64_t end() const { return ranges_.empty() ? 0 : ranges_.rbegin()->second; }
   /// Each range's end, by its first offset. Ranges neither overlap nor touch.
@@ -45,4 +54,4 @@ class offset_ranges {
   std::map<std::int64_t, std::int64_t> ranges_;
 };
 
-}  // namespace moldau::cli
+}  // namespace moldau::operations

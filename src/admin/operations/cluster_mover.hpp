@@ -1,6 +1,5 @@
 #pragma once
 
-#include <atomic>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
@@ -9,33 +8,28 @@
 #include <string>
 #include <vector>
 
-#include "admin/cli/cluster/cluster_throttles.hpp"
-#include "admin/cli/cluster/move_progress.hpp"
-#include "admin/cli/io/io.hpp"
+#include "admin/operations/cluster_throttles.hpp"
+#include "admin/operations/move_progress.hpp"
 #include "moldau/client/admin.hpp"
 #include "moldau/core/result.hpp"
 #include "server/balance/plan.hpp"
 
-namespace moldau::cli {
+namespace moldau::operations {
 
-/// SIGINT and SIGTERM end the process at once until `defer`, and are only noted from then on. Make it before any
-/// client: threads that exist already would still get the signals.
-class move_interruption {
- public:
-  move_interruption();
-
-  void defer() { is_deferred_ = true; }
-  [[nodiscard]] bool has_come() const { return has_come_; }
-
- private:
-  std::atomic<bool> is_deferred_ = false;
-  std::atomic<bool> has_come_ = false;
-  io::on_interrupt on_interrupt_;
+/// The clock and the output of the program that moves replicas.
+struct move_host {
+  std::function<std::int64_t()> steady_ms;
+  std::function<void(std::int64_t)> sleep_until_ms;
+  std::function<bool()> is_interrupted;
+  /// Takes a sentence about an obstacle, which may quote a broker.
+  std::function<void(const std::string&)> note;
+  /// Takes a line about the progress every few seconds.
+  std::function<void(const std::string&)> show_progress;
 };
 
-/// Carries moves out in waves, with Kafka's admin requests alone, and reports progress on standard error.
+/// Carries moves out in waves, with Kafka's admin requests alone.
 ///
-/// It waits out brokers and controllers that are down. Errors of all calls: `errc::cancelled` after SIGINT or SIGTERM;
+/// It waits out brokers and controllers that are down. Errors of all calls: `errc::cancelled` after an interruption;
 /// the wave in progress then goes on, throttled.
 class cluster_mover {
  public:
@@ -48,7 +42,7 @@ class cluster_mover {
     std::int64_t metadata_lag_ms = 15'000;
   };
 
-  cluster_mover(client::admin& admin, move_interruption& interruption, options chosen);
+  cluster_mover(client::admin& admin, move_host host, options chosen);
 
   /// Reads the throttles, and changes nothing. Call it first.
   [[nodiscard]] result<void> prepare(bool is_resuming);
@@ -70,15 +64,15 @@ class cluster_mover {
   [[nodiscard]] result<void> await(moves wave, moves waiting, move_progress& progress);
   /// Errors: `invalid_replica_assignment` if a partition has ended elsewhere.
   [[nodiscard]] result<void> verify(moves wave);
-  /// Prints each text once in a row.
+  /// Reports each text once in a row.
   void note(std::string text);
 
   client::admin& admin_;
-  const move_interruption& interruption_;
+  move_host host_;
   options options_;
   move_throttles throttles_;
   std::string last_note_;
   std::int64_t next_line_ms_ = 0;
 };
 
-}  // namespace moldau::cli
+}  // namespace moldau::operations

@@ -1,4 +1,4 @@
-#include "admin/cli/admin/redrive_progress.hpp"
+#include "admin/operations/redrive_progress.hpp"
 
 #include <fmt/format.h>
 
@@ -7,9 +7,7 @@
 #include <utility>
 #include <vector>
 
-#include "admin/cli/io/io_progress.hpp"
-
-namespace moldau::cli {
+namespace moldau::operations {
 namespace {
 
 /// Keeps a partition's record well below a megabyte.
@@ -188,7 +186,7 @@ client::committed_offset redrive_progress::offset_to_commit(const topic_partitio
   const std::pair<std::int64_t, std::int64_t> before =
       after == ranges.begin() ? std::pair<const std::int64_t, std::int64_t>() : *std::prev(after);
   return {.offset = at,
-          .metadata = to_line({{"topic_id", letter_topic_id_}, {"first", before.first}, {"end", before.second}})};
+          .metadata = json_text({{"topic_id", letter_topic_id_}, {"first", before.first}, {"end", before.second}})};
 }
 
 result<void> redrive_progress::add_committed(const topic_partition& partition, partition_state& state,
@@ -210,7 +208,7 @@ result<void> redrive_progress::add_committed(const topic_partition& partition, p
   return {};
 }
 
-result<void> redrive_progress::load() {
+result<void> redrive_progress::load(const std::function<void(const std::string&)>& note) {
   std::vector<topic_partition> partitions;
   for (const auto& [partition, state] : states_) partitions.push_back(partition);
   // Before the ends, which no stored progress can then exceed.
@@ -224,13 +222,13 @@ result<void> redrive_progress::load() {
     if (committed.contains(partition)) MOLDAU_TRY(add_committed(partition, state, committed.at(partition), change));
     if (change != log_change::none) {
       state.known_start = std::min(state.known_start, state.handled.end());
-      io::note(fmt::format("{}-{} was re-created or restored: its letters from offset {} on count as new",
-                           partition.topic, partition.partition.value(), state.handled.end()));
+      note(fmt::format("{}-{} was re-created or restored: its letters from offset {} on count as new", partition.topic,
+                       partition.partition.value(), state.handled.end()));
     }
     const std::int64_t start = starts_.at(partition).value();
     if (state.handled.first_missing(std::exchange(state.known_start, start)) < start) {
-      io::note(fmt::format("the records of {}-{} before offset {} are deleted, with any unsent letters among them",
-                           partition.topic, partition.partition.value(), start));
+      note(fmt::format("the records of {}-{} before offset {} are deleted, with any unsent letters among them",
+                       partition.topic, partition.partition.value(), start));
     }
     if (state.handled.ranges().size() >= redrive_ranges_max / 2) state.handled.drop_ranges_below(start);
     MOLDAU_TRY_ASSIGN(const auto timestamp_ms, find_timestamp(partition, state.handled.end() - 1));
@@ -273,7 +271,7 @@ result<void> redrive_progress::save() {
     stored["start"] = state.known_start;
     for (const log_progress& one : state.earlier) stored["earlier"].push_back(one.to_json());
     const std::string key = key_of(partition);
-    const std::string value = to_line(stored);
+    const std::string value = json_text(stored);
     writes.push_back(producer_.send(
         {.topic = topic_name, .partition = partition_id(0), .key = as_bytes(key), .value = as_bytes(value)}));
     offsets[partition] = offset_to_commit(partition);
@@ -311,4 +309,4 @@ void redrive_progress::mark_handled(const topic_partition& partition, offset fir
   unsaved_.insert(partition);
 }
 
-}  // namespace moldau::cli
+}  // namespace moldau::operations

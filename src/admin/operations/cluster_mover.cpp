@@ -1,4 +1,4 @@
-#include "admin/cli/cluster/cluster_mover.hpp"
+#include "admin/operations/cluster_mover.hpp"
 
 #include <fmt/format.h>
 
@@ -7,22 +7,15 @@
 #include <set>
 #include <utility>
 
-#include "admin/cli/cluster/cluster_placement.hpp"
-#include "admin/cli/io/io_clock.hpp"
-#include "admin/cli/io/io_progress.hpp"
-#include "admin/cli/text/table.hpp"
+#include "admin/operations/cluster_placement.hpp"
 #include "core/values/backoff.hpp"
 
-namespace moldau::cli {
+namespace moldau::operations {
 namespace {
 
 constexpr std::int64_t move_poll_ms_min = 50;
 constexpr std::int64_t move_poll_ms_max = 1'000;
 constexpr std::int64_t move_line_interval_ms = 5'000;
-
-std::int64_t mover_clock_ms() {
-  return io::steady_ns() / 1'000'000;
-}
 
 /// Whether `replicas` are the move's target followed by those that leave, and can't be its start or its end.
 bool shows_move_in_progress(const std::vector<broker_id>& replicas, const balance::move& one) {
@@ -32,29 +25,20 @@ bool shows_move_in_progress(const std::vector<broker_id>& replicas, const balanc
 
 }  // namespace
 
-move_interruption::move_interruption()
-    : on_interrupt_([this] {
-        if (!is_deferred_) io::end_interrupted();
-        has_come_ = true;
-        io::let_next_interrupt_end();
-      }) {}
-
-cluster_mover::cluster_mover(client::admin& admin, move_interruption& interruption, options chosen)
-    : admin_(admin), interruption_(interruption), options_(chosen), throttles_(admin) {
-  interruption.defer();
-}
+cluster_mover::cluster_mover(client::admin& admin, move_host host, options chosen)
+    : admin_(admin), host_(std::move(host)), options_(chosen), throttles_(admin) {}
 
 void cluster_mover::note(std::string text) {
-  if (!text.empty() && text != last_note_) io::note(printable(text));
+  if (!text.empty() && text != last_note_) host_.note(text);
   last_note_ = std::move(text);
 }
 
 result<void> cluster_mover::pause(std::int64_t time_ms) const {
-  const std::int64_t until_ms = mover_clock_ms() + time_ms;
-  while (!interruption_.has_come() && mover_clock_ms() < until_ms) {
-    io::sleep_until_ns(std::min(until_ms, mover_clock_ms() + move_poll_ms_min) * 1'000'000);
+  const std::int64_t until_ms = host_.steady_ms() + time_ms;
+  while (!host_.is_interrupted() && host_.steady_ms() < until_ms) {
+    host_.sleep_until_ms(std::min(until_ms, host_.steady_ms() + move_poll_ms_min));
   }
-  if (interruption_.has_come()) return fail(errc::cancelled, "interrupted");
+  if (host_.is_interrupted()) return fail(errc::cancelled, "interrupted");
   return {};
 }
 
@@ -117,16 +101,16 @@ result<void> cluster_mover::await(moves wave, moves waiting, move_progress& prog
     }));
     if (moving.empty()) return {};
     // Progress is only shown: a reading that fails is left out.
-    if (mover_clock_ms() >= next_reading_ms) {
+    if (host_.steady_ms() >= next_reading_ms) {
       if (const auto disks = read_disk_usage(admin_)) {
-        progress.update(moving, waiting, *disks, mover_clock_ms());
+        progress.update(moving, waiting, *disks, host_.steady_ms());
         note(progress.obstacle());
       }
-      next_reading_ms = mover_clock_ms() + 2 * move_poll_ms_max;
+      next_reading_ms = host_.steady_ms() + 2 * move_poll_ms_max;
     }
-    if (mover_clock_ms() >= next_line_ms_) {
-      io::tell(progress.line() + "\n");
-      next_line_ms_ = mover_clock_ms() + move_line_interval_ms;
+    if (host_.steady_ms() >= next_line_ms_) {
+      host_.show_progress(progress.line());
+      next_line_ms_ = host_.steady_ms() + move_line_interval_ms;
     }
     MOLDAU_TRY(pause(poll_ms));
   }
@@ -135,7 +119,7 @@ result<void> cluster_mover::await(moves wave, moves waiting, move_progress& prog
 result<void> cluster_mover::verify(moves wave) {
   std::set<std::string> names;
   for (const balance::move& one : wave) names.insert(one.name.topic);
-  const std::int64_t deadline_ms = mover_clock_ms() + options_.metadata_lag_ms;
+  const std::int64_t deadline_ms = host_.steady_ms() + options_.metadata_lag_ms;
   for (;;) {
     MOLDAU_TRY_ASSIGN(const auto topics, admin_.describe_topics({names.begin(), names.end()}).get());
     std::string mismatch;
@@ -155,7 +139,7 @@ result<void> cluster_mover::verify(moves wave) {
       }
     }
     if (mismatch.empty() && !is_outdated) return {};
-    if (mover_clock_ms() >= deadline_ms) {
+    if (host_.steady_ms() >= deadline_ms) {
       if (is_outdated) return fail(errc::timed_out, "a broker's metadata lags behind the controller's");
       return fail(errc::invalid_replica_assignment, std::move(mismatch));
     }
@@ -210,8 +194,9 @@ result<void> cluster_mover::elect_leaders(const std::optional<std::vector<topic_
       }
     }
     if (failed > 0) {
-      note(fmt::format("the preferred leader of {} is down or out of sync; 'moldau cluster elect' makes it lead later",
-                       counted(failed, "partition", "partitions")));
+      note(fmt::format(
+          "the preferred leader of {} partition{} is down or out of sync; 'moldau cluster elect' makes it lead later",
+          failed, failed == 1 ? "" : "s"));
     }
     return {};
   });
@@ -236,4 +221,4 @@ result<void> cluster_mover::remove_throttles() {
   });
 }
 
-}  // namespace moldau::cli
+}  // namespace moldau::operations

@@ -1,10 +1,10 @@
-#include "admin/cli/cluster/move_progress.hpp"
+#include "admin/operations/move_progress.hpp"
 
 #include <fmt/format.h>
 
 #include <algorithm>
 
-namespace moldau::cli {
+namespace moldau::operations {
 namespace {
 
 /// The rate is the mean of this time, and moves count as stuck after it.
@@ -96,4 +96,4 @@ std::string move_progress::line() const {
                      format_time_left((left_bytes + rate - 1) / rate));
 }
 
-}  // namespace moldau::cli
+}  // namespace moldau::operations

@@ -1,4 +1,4 @@
-#include "admin/cli/cluster/cluster_placement.hpp"
+#include "admin/operations/cluster_placement.hpp"
 
 #include <fmt/format.h>
 
@@ -7,7 +7,7 @@
 
 #include "moldau/client/admin.hpp"
 
-namespace moldau::cli {
+namespace moldau::operations {
 namespace {
 
 std::vector<broker_id> brokers_without(std::vector<broker_id> all, const std::vector<broker_id>& unwanted) {
@@ -125,4 +125,4 @@ result<placement> read_placement(client::admin& admin) {
   return out;
 }
 
-}  // namespace moldau::cli
+}  // namespace moldau::operations
