@@ -21,6 +21,7 @@ class record_where {
   [[nodiscard]] result<void> begin_poll(std::span<const client::record_batch> batches, const offset_ranges& ranges);
   /// `record` is one of the last poll's, in their order.
   [[nodiscard]] bool accepts(const record_view& record);
+  [[nodiscard]] bool has_engine() const { return condition_.has_value(); }
   /// Whether the condition has failed for many records, and has worked for none.
   [[nodiscard]] bool always_fails() const { return !has_worked_ && failures_ >= 64; }
   /// An error that isn't one record's, such as the registry's.

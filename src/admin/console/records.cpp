@@ -343,8 +343,11 @@ result<json> record_browser::list(const parameters& given) const {
   record_decoder decoder(std::move(shown), options_.registry());
   topic_reader reader(options_.consumer, selection.topic, where ? &*where : nullptr);
   const range_reader read = std::bind_front(&topic_reader::read, &reader);
-  const std::int64_t began_ms = now_ms_();
+  std::int64_t began_ms = now_ms_();
+  bool has_engine = false;
   limits.is_late = [&] {
+    // On a busy machine, loading the engine could take all of the time.
+    if (where && where->has_engine() && !std::exchange(has_engine, true)) began_ms = now_ms_();
     if (where && !where->state()) return true;
     const bool is_failing = where && where->always_fails();
     return now_ms_() - began_ms >= (is_failing ? failing_search_timeout_ms : options_.consumer.client.api_timeout_ms);
