@@ -40,7 +40,7 @@ foreach(folder
     server/storage server/raft server/metadata server/balance server/coord server/replica server/offline server/broker
     server/tiering server/registry server/http_produce
     client streams streams/testing
-    sql/records sql/query sql/engine sql/views sql/views/runner sql/views/durable
+    sql/records sql/query sql/engine sql/views sql/views/runner sql/views/durable sql/serve
     connect
     admin/copy admin/backup admin/mirror admin/operations sql/views/statements admin/console admin/manifest admin/cli
     admin/kafka_tools)

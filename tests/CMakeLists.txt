@@ -4,6 +4,6 @@ foreach(folder common/golden sim client client/groups interop cluster broker/tra
                connect connect/connectors connect/cdc connect/matrix connect/mongodb connect/transforms view_queries
                cli broker/faults fuzz client/adapters client/admin
                console packaging/demo packaging/first packaging/install packaging/python client/guide
-               sql views upgrade)
+               sql serve views upgrade)
   add_subdirectory(${folder})
 endforeach()

@@ -45,6 +45,7 @@ nav:
   - SQL:
       - guide/sql.md
       - guide/views.md
+      - guide/serving.md
       - guide/connect/sql-transform.md
   - Build:
       - Connect:
@@ -162,6 +163,7 @@ nav:
           - reference/apply.md
           - reference/profiles.md
           - reference/console.md
+          - reference/serving.md
       - reference/test-coverage.md
       - C++ API:
           - Headers: reference/api.md
@@ -185,4 +187,5 @@ nav:
       - internals/sql.md
       - internals/views.md
       - internals/views-runner.md
+      - internals/serving.md
       - internals/kafka-suite.md

@@ -7,4 +7,4 @@ moldau_library(cli DEPS backup balance client mirror offline records security SO
                COLD . FIRST consume context escapes format io.cpp io_clock io_progress io_sources io_systemd jaas_login json_
                             produce record_text record_types run suggest table timestamps tree.cpp tree_records tree_start
                HOT records/consume records/format records/produce records/record_text io/io.cpp)
-target_link_libraries(moldau_cli PRIVATE moldau_console moldau_manifest moldau_operations moldau_sql moldau_views_statements)
+target_link_libraries(moldau_cli PRIVATE moldau_console moldau_manifest moldau_operations moldau_serve moldau_sql moldau_views_statements)

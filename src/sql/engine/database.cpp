@@ -13,6 +13,7 @@
 #include "sql/engine/prepared.hpp"
 #include "sql/engine/statements.hpp"
 #include "sql/engine/table_functions.hpp"
+#include "sql/engine/typed/typed_results.hpp"
 #include "sql/engine/vectors.hpp"
 #include "sql/query/engine.hpp"
 #include "sql/query/error_text.hpp"
@@ -62,7 +63,7 @@ connect::value trim_added_zeros(const connect::value& from, int scale) {
   return is_text ? connect::value(text) : value_or_throw(connect::parse_decimal(text));
 }
 
-class database final : public engine {
+class database final : public engine, public typed_engine {
  public:
   explicit database(const engine_options& options)
       : context_{.tables = options.tables, .pipes = pipe_copies(options.spill_folder), .warn = options.on_warning} {
@@ -160,6 +161,26 @@ class database final : public engine {
       const std::stop_callback interrupt(stop, [&] { duckdb_v2_connection_interrupt(connection_, nullptr); });
       stream(answer, sink);
     });
+  }
+
+  result<typed_result> describe(const typed_query& query) override {
+    typed_result out;
+    MOLDAU_TRY(as_statement(query.text, query.stop, [&] {
+      out = describe_typed_result(connection_, query.is_adapted ? adapt(query.text, {}, nullptr) : query.text);
+    }));
+    return out;
+  }
+
+  result<typed_result> fetch(const typed_query& query) override {
+    typed_result out;
+    MOLDAU_TRY(as_statement(query.text, query.stop, [&] {
+      const std::string checked = unqualify_json_transforms(connection_, query.text);
+      const owned_result answer =
+          start_statement(connection_, query.is_adapted ? adapt(checked, {}, nullptr) : checked);
+      const std::stop_callback interrupt(query.stop, [&] { duckdb_v2_connection_interrupt(connection_, nullptr); });
+      out = read_typed_result(connection_, answer, query.result_bytes_max);
+    }));
+    return out;
   }
 
  private:

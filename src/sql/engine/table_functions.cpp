@@ -9,6 +9,7 @@
 #include "sql/engine/files.hpp"
 #include "sql/engine/filters.hpp"
 #include "sql/engine/json_files.hpp"
+#include "sql/engine/typed/typed_results.hpp"
 #include "sql/engine/vectors.hpp"
 
 namespace moldau::sql::duck {
@@ -138,6 +139,7 @@ void read_chunk(duckdb_v2_table_function_exec_info_handle info, duckdb_v2_contex
   run_callback(duckdb_v2_table_function_exec_get_user_data, info, failed, [&](catalog&) {
     const auto& reader = load_state<std::unique_ptr<batch_reader>>(duckdb_v2_table_function_exec_get_local_state, info);
     const auto chunk = get(duckdb_v2_table_function_exec_get_output_chunk, info);
+    if (write_stored_rows(*reader, chunk)) return;
     const auto buffers = value_or_throw(reader->read(get(duckdb_v2_data_chunk_get_capacity, chunk)));
     for (std::size_t i = 0; i < buffers.size(); ++i)
       write_vector(buffers[i], get(duckdb_v2_data_chunk_get_vector, chunk, i));

@@ -67,7 +67,7 @@ class parsed_command {
     if (is({"consume", "sql"})) return !has({"--group", "--into"});
     if (is({"console"})) return has({"--read-only"});
     return is({"list", "describe", "get", "check", "status", "health", "quorum", "features", "log-dirs", "jobs",
-               "find-hanging", "verify", "may-stop", "clients", "diff", "export", "bundle"});
+               "find-hanging", "verify", "may-stop", "clients", "diff", "export", "bundle", "serve"});
   }
 
  private:

@@ -11,6 +11,7 @@
 #include "admin/cli/parser/completion.hpp"
 #include "admin/cli/parser/tree.hpp"
 #include "admin/cli/services/console_command.hpp"
+#include "admin/cli/services/serve_command.hpp"
 #include "admin/cli/sql/sql_command.hpp"
 #include "admin/cli/text/units.hpp"
 
@@ -34,6 +35,11 @@ void tree::add_commands() {
   CLI::App& sql = add(app_, "sql", "Query topics with SQL", [this, query] { return run_sql(context_, *query); });
   add_sql_options(sql, *query);
   add_registry_option(sql);
+  const auto served = std::make_shared<serve_arguments>();
+  CLI::App& serve = add(app_, "serve", "Serve views and topics to applications, over HTTP and PostgreSQL's protocol",
+                        [this, served] { return run_serve(context_, *served); });
+  add_serve_options(serve, *served);
+  add_registry_option(serve);
   add_group();
   add_transaction();
   add_schema();

@@ -37,25 +37,6 @@ result<client::properties> console_consumer_properties(client::properties given)
   return given;
 }
 
-result<security::tls::settings> read_console_tls(const std::string& path) {
-  MOLDAU_TRY_ASSIGN(const std::string text, io::read_file(path));
-  const config::parsed_properties parsed = config::parse_properties(text);
-  if (!parsed.mistakes.empty()) return fail(errc::invalid_argument, config::to_text(parsed.mistakes, path));
-  client::properties given;
-  for (const config::property_line& line : parsed.properties) {
-    if (!security::tls::is_property(line.key) && !line.key.starts_with("config.providers")) {
-      return fail(errc::invalid_argument, fmt::format("{}:{}: only ssl.* properties belong here", path, line.line));
-    }
-    given[line.key] = line.value;
-  }
-  MOLDAU_TRY_ASSIGN(const client::properties resolved, with_provided_values(std::move(given)));
-  MOLDAU_TRY_ASSIGN(security::tls::settings out, security::tls::read_settings(resolved));
-  if (out.keystore_location.empty() && out.key_location.empty() && out.key_pem.empty()) {
-    return fail(errc::invalid_argument, fmt::format("{} names no private key: set ssl.keystore.location", path));
-  }
-  return out;
-}
-
 operations::worker_transport console_transport(io::http_credentials credentials) {
   return [credentials = std::move(credentials)](const operations::worker_request& request) -> result<http::response> {
     // A worker behind a proxy has a path before its own.
@@ -97,7 +78,7 @@ result<console::options> read_console_options(const context& in, const console_a
     MOLDAU_TRY_ASSIGN(out.access.users, config::parse_users_file(given.users_file, text));
   }
   if (out.access.is_https) {
-    MOLDAU_TRY_ASSIGN(out.tls, read_console_tls(given.tls_file));
+    MOLDAU_TRY_ASSIGN(out.tls, read_server_tls(given.tls_file));
   }
   for (const std::string& pair : given.writes) {
     // A group's name may contain '=', a topic's can't.
@@ -183,6 +164,25 @@ result<std::vector<console::options>> read_clusters(const context& in, const con
 }
 
 }  // namespace
+
+result<security::tls::settings> read_server_tls(const std::string& path) {
+  MOLDAU_TRY_ASSIGN(const std::string text, io::read_file(path));
+  const config::parsed_properties parsed = config::parse_properties(text);
+  if (!parsed.mistakes.empty()) return fail(errc::invalid_argument, config::to_text(parsed.mistakes, path));
+  client::properties given;
+  for (const config::property_line& line : parsed.properties) {
+    if (!security::tls::is_property(line.key) && !line.key.starts_with("config.providers")) {
+      return fail(errc::invalid_argument, fmt::format("{}:{}: only ssl.* properties belong here", path, line.line));
+    }
+    given[line.key] = line.value;
+  }
+  MOLDAU_TRY_ASSIGN(const client::properties resolved, with_provided_values(std::move(given)));
+  MOLDAU_TRY_ASSIGN(security::tls::settings out, security::tls::read_settings(resolved));
+  if (out.keystore_location.empty() && out.key_location.empty() && out.key_pem.empty()) {
+    return fail(errc::invalid_argument, fmt::format("{} names no private key: set ssl.keystore.location", path));
+  }
+  return out;
+}
 
 void add_console_options(CLI::App& to, console_arguments& given) {
   const auto add_list = [&](const std::string& name, std::vector<std::string>& values, const std::string& help) {

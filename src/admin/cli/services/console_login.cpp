@@ -53,6 +53,8 @@ result<console::oidc_options> read_oidc_file(const std::string& path) {
   return out;
 }
 
+}  // namespace
+
 std::vector<client::sasl_mechanism> password_mechanisms(const client::properties& of_client) {
   using enum client::sasl_mechanism;
   for (const char* name : {"sasl.mechanism", "sasl.mechanisms"}) {
@@ -63,8 +65,6 @@ std::vector<client::sasl_mechanism> password_mechanisms(const client::properties
   }
   return {scram_sha_512, scram_sha_256};
 }
-
-}  // namespace
 
 result<console::login_options> read_console_login(const console_arguments& given, client::properties& of_client) {
   console::login_options out;

@@ -1,0 +1,90 @@
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <span>
+#include <stop_token>
+#include <string>
+#include <vector>
+
+#include "moldau/core/result.hpp"
+#include "sql/query/row_batch.hpp"
+#include "sql/query/table.hpp"
+
+/// Results with their SQL types, and tables whose rows are already in the row format. `moldau serve` needs both.
+namespace moldau::sql {
+
+enum class result_kind : std::uint8_t {
+  boolean,
+  int16,
+  int32,
+  int64,
+  float32,
+  float64,
+  decimal,
+  text,
+  json,
+  bytes,
+  uuid,
+  date,
+  time,
+  timestamp,
+  instant,
+  interval,
+  list,
+  map,
+  structure,
+  /// Of a parameter whose place doesn't tell its type.
+  unknown,
+};
+
+/// A result's column, or a part of a nested one. Its cells are those of row_batch.hpp.
+struct result_field {
+  std::string name = {};
+  result_kind kind = result_kind::text;
+  /// Of a decimal. The precision is 0 for a sum of integers.
+  int precision = 0;
+  int scale = 0;
+  /// Of a time, a timestamp or an instant, which otherwise counts microseconds.
+  bool has_nanoseconds = false;
+  /// As in `column`.
+  std::vector<result_field> children = {};
+};
+
+struct typed_result {
+  std::vector<result_field> fields = {};
+  /// From `describe`. Each name is the parameter's number.
+  std::vector<result_field> parameters = {};
+  row_batch rows = {};
+};
+
+struct typed_query {
+  std::string text;
+  /// Whether text and JSON follow their meaning, as in `engine::run`. A query with parameters can't.
+  bool is_adapted = true;
+  std::stop_token stop = {};
+  /// A larger result fails with `message_too_large`.
+  std::size_t result_bytes_max = SIZE_MAX;
+};
+
+/// Every `engine` is also one of these, with the same errors and threading.
+class typed_engine {
+ public:
+  virtual ~typed_engine() = default;
+  /// Binds the query without running it.
+  [[nodiscard]] virtual result<typed_result> describe(const typed_query& query) = 0;
+  [[nodiscard]] virtual result<typed_result> fetch(const typed_query& query) = 0;
+};
+
+/// The engine calls `read_cells` of such a reader, and never `read`.
+class stored_row_reader : public batch_reader {
+ public:
+  /// The cells of each of the scan's columns, valid until the next call. At the end they are empty.
+  [[nodiscard]] virtual std::span<const std::span<const cell_content>> read_cells(std::size_t rows_max) = 0;
+
+  result<std::span<const column_buffer>> read(std::size_t) final {
+    return fail(errc::invalid_request, "stored rows are read as cells");
+  }
+};
+
+}  // namespace moldau::sql

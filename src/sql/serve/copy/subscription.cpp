@@ -1,0 +1,115 @@
+#include "sql/serve/copy/subscription.hpp"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <ranges>
+
+#include "moldau/connect/config.hpp"
+
+namespace moldau::serve {
+namespace {
+
+/// Whether both ids are of one topic, and `seen` has a later offset in some partition.
+bool has_later_offset(std::string_view seen, std::string_view current) {
+  if (!seen.starts_with(current.substr(0, current.find('.') + 1))) return false;
+  const auto read_offsets = [](std::string_view id) {
+    std::vector<std::int64_t> out;
+    for (const auto part : std::views::split(id.substr(id.rfind('.') + 1), '-'))
+      out.push_back(connect::detail::parse<std::int64_t>(std::string_view(part)).value_or(0));
+    return out;
+  };
+  const std::vector<std::int64_t> theirs = read_offsets(seen);
+  std::vector<std::int64_t> ours = read_offsets(current);
+  ours.resize(theirs.size());
+  return !std::ranges::equal(theirs, ours, std::ranges::less_equal());
+}
+
+}  // namespace
+
+result<shared_bytes> subscription::next(const std::shared_ptr<const table_copy>& current) {
+  if (snapshot_) return continue_snapshot({});
+  while (copy_) {
+    const auto event = copy_->history.after(sequence_);
+    if (!event) return fail(errc::offset_out_of_range, "the subscriber reads more slowly than the rows change");
+    if (!*event) break;
+    if ((*event)->text.empty()) return begin_snapshot();
+    sequence_ = (*event)->mark.sequence;
+    last_id_ = (*event)->mark.id;
+    if (shared_bytes text = keys_.empty() ? (*event)->text : select_changes(**event); !text.empty()) return text;
+  }
+  return copy_ == current ? shared_bytes() : attach(current);
+}
+
+result<shared_bytes> subscription::attach(const std::shared_ptr<const table_copy>& current) {
+  copy_.reset();
+  hashes_.clear();
+  for (const std::vector<std::string>& parts : keys_) {
+    std::string key;
+    if (!current->shape.append_key(key, std::vector<std::string_view>(parts.begin(), parts.end()))) {
+      std::string columns;
+      append_json_columns(columns, current->shape.key_fields);
+      return fail(errc::invalid_request, fmt::format("'{}' doesn't fit the key {}", fmt::join(parts, "/"), columns));
+    }
+    hashes_.push_back(hash_key(key));
+  }
+  std::ranges::sort(hashes_);
+  hashes_.erase(std::ranges::unique(hashes_).begin(), hashes_.end());
+  const commit_mark mark = current->rows.mark();
+  if (has_later_offset(last_id_, mark.id)) return shared_bytes();
+  copy_ = current;
+  // The history gets a commit a moment after the rows.
+  const auto known = last_id_ == mark.id ? mark.sequence : current->history.find(last_id_);
+  if (!known) return begin_snapshot();
+  sequence_ = *known;
+  return next(current);
+}
+
+shared_bytes subscription::begin_snapshot() {
+  const table_shape& shape = copy_->shape;
+  std::string text = "event: snapshot\ndata: {\"columns\":";
+  append_json_columns(text, shape.fields);
+  append_json_columns(text += R"(,"key":)", shape.key_fields);
+  text += R"(,"changes":[)";
+  has_sent_row_ = false;
+  if (keys_.empty()) {
+    snapshot_ = copy_->rows.take_snapshot();
+    std::ranges::reverse(snapshot_->parts);
+  } else {
+    snapshot_.emplace().mark = copy_->rows.look_up_all(hashes_, [&](const stored_row& row) {
+      append_change(text += std::exchange(has_sent_row_, true) ? "," : "", shape, {row});
+    });
+  }
+  return continue_snapshot(std::move(text));
+}
+
+shared_bytes subscription::continue_snapshot(std::string text) {
+  constexpr std::size_t piece_bytes_min = std::size_t{32} << 10U;
+  std::vector<row_snapshot::part>& parts = snapshot_->parts;
+  for (; !parts.empty() && text.size() < piece_bytes_min; parts.pop_back()) {
+    snapshot_->for_each_row(parts.back(), [&](const stored_row& row) {
+      append_change(text += std::exchange(has_sent_row_, true) ? "," : "", copy_->shape, {row});
+    });
+  }
+  if (parts.empty()) {
+    append_event_end(text, snapshot_->mark);
+    sequence_ = snapshot_->mark.sequence;
+    last_id_ = snapshot_->mark.id;
+    snapshot_.reset();
+  }
+  return shared_bytes::copy_of(as_bytes(text));
+}
+
+shared_bytes subscription::select_changes(const commit_event& from) const {
+  std::string text;
+  for (const key_hash& key : hashes_) {
+    for (const commit_event::entry& one : std::ranges::equal_range(from.entries, key, {}, &commit_event::entry::key))
+      text.append(text.empty() ? commit_event_start : ",").append(as_text(from.text).substr(one.start, one.size));
+  }
+  if (text.empty()) return {};
+  append_event_end(text, from.mark);
+  return shared_bytes::copy_of(as_bytes(text));
+}
+
+}  // namespace moldau::serve

@@ -1,0 +1,89 @@
+#include "sql/serve/copy/table_shape.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <charconv>
+
+#include "core/base/assert.hpp"
+#include "core/values/json.hpp"
+#include "moldau/connect/utf8.hpp"
+#include "sql/query/column_buffer.hpp"
+#include "sql/records/view_header.hpp"
+#include "sql/serve/copy/row_store.hpp"
+#include "sql/views/dataflow.hpp"
+
+namespace moldau::serve {
+namespace {
+
+bool append_converted_part(std::string& to, sql::column type, const result_field& field, std::string_view text) {
+  // A declared column takes text for any scalar.
+  type.is_declared = true;
+  sql::column_buffer buffer(type);
+  const bool is_json = field.kind == result_kind::json || field.kind >= result_kind::list;
+  // PostgreSQL's text has no minutes in this offset.
+  const std::string completed =
+      std::string(text) + (field.kind == result_kind::instant && text.ends_with("+00") ? ":00" : "");
+  const result<connect::value> given = is_json ? values::parse_json(text) : connect::value(completed);
+  if (!given || !buffer.append({}, *given)) return false;
+  sql::row_batch row;
+  views::encode_rows({&buffer, 1}, row);
+  std::string_view cells = row.row(0);
+  append_json_cell(to, field, sql::take_cell(cells));
+  return true;
+}
+
+}  // namespace
+
+table_shape::table_shape(std::string_view topic_id, sql::topic_layout from) : layout(std::move(from)) {
+  using enum sql::column_source;
+  for (std::size_t i = 0; i < layout.columns.size(); ++i) {
+    const sql::column_source source = layout.sources[i];
+    if (source != field && source != key && (source != value || !layout.fields().empty())) continue;
+    chosen.push_back(i);
+    fields.push_back(to_field(columns.emplace_back(layout.columns[i])));
+  }
+  if (is_view()) {
+    const connect::schema type = records::read_view_header(layout.view_header).value().key;
+    for (std::size_t i = 0; i < type.field_count(); ++i) {
+      const auto found = std::ranges::find(columns, type.field_name(i), &sql::column::field);
+      if (found != columns.end()) key_columns.push_back(static_cast<std::size_t>(found - columns.begin()));
+      key_parts.push_back(found != columns.end() ? *found : sql::column{.name = std::string(type.field_name(i))});
+    }
+    if (key_columns.size() != key_parts.size()) key_columns.clear();
+  } else if (columns.at(0).kind == sql::type_kind::structure) {
+    key_parts = columns[0].children;
+  } else {
+    key_parts = {columns[0]};
+    key_columns = {0};
+  }
+  MOLDAU_ASSERT(!key_parts.empty());
+  for (const sql::column& part : key_parts) key_fields.push_back(to_field(part));
+  std::string described;
+  append_json_columns(described, fields);
+  epoch = fmt::format("{}.{:08x}.", topic_id, hash_key(described).low >> 32U);
+}
+
+bool table_shape::append_key(std::string& to, std::span<const std::string_view> parts) const {
+  if (parts.size() != key_parts.size()) return false;
+  for (std::size_t i = 0; i < parts.size(); ++i) {
+    const std::string_view text = parts[i];
+    values::append_json_string(to += i == 0 ? '{' : ',', key_fields[i].name);
+    to += ':';
+    if (key_fields[i].kind == result_kind::text) {
+      if (!connect::is_utf8(text)) return false;
+      values::append_json_string(to, text);
+    } else if (key_fields[i].kind == result_kind::int64) {
+      std::int64_t number = 0;
+      const auto [end, failure] = std::from_chars(text.data(), text.data() + text.size(), number);
+      if (failure != std::errc() || end != text.data() + text.size()) return false;
+      append_integer(to, number);
+    } else if (!append_converted_part(to, key_parts[i], key_fields[i], text)) {
+      return false;
+    }
+  }
+  to += '}';
+  return true;
+}
+
+}  // namespace moldau::serve

@@ -1,0 +1,277 @@
+#include "sql/serve/follower.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "sql/query/topic_catalog.hpp"
+#include "sql/query/topic_table.hpp"
+#include "sql/query/view_status.hpp"
+#include "sql/records/view_header.hpp"
+#include "sql/serve/copy/copy_builder.hpp"
+
+namespace moldau::serve {
+namespace {
+
+constexpr std::int64_t ends_interval_ms = 1000;
+/// After a longer delay, compaction may have removed tombstones, or made gaps that look like the ends of commits.
+constexpr std::int64_t reload_delay_ms = 60'000;
+
+/// Reads the view's status with the consumer of the call before, if there was one.
+void read_view_warning(served_table& table, const options& with, client::admin& admin,
+                       std::optional<client::consumer>& consumer) {
+  std::string warning;
+  sql::read_options reading = with.reading;
+  reading.on_warning = [&](std::string_view sentence) { warning = sentence; };
+  // A context gives each warning only once.
+  sql::read_context context(std::move(reading), table.stop.get_token());
+  if (consumer) context.return_consumer(*std::exchange(consumer, std::nullopt));
+  sql::warn_of_stale_view(context, admin, table.name());
+  table.note_view_warning(std::move(warning));
+  if (auto kept = context.take_consumer()) consumer = *std::move(kept);
+}
+
+struct sampled_topic {
+  std::shared_ptr<const sql::topic_layout> layout;
+  std::vector<sql::offset_range> ranges;
+  bool needs_copy = false;
+};
+
+result<sampled_topic> sample_topic(sql::read_options with, client::admin& admin, const std::string& name,
+                                   const std::stop_token& stop) {
+  sql::topic_catalog topics(std::move(with));
+  topics.begin_statement({.stop = stop});
+  const auto open = [&](bool is_plain_name) -> result<sampled_topic> {
+    MOLDAU_TRY_ASSIGN(const auto table, topics.open({.name = name, .is_plain_name = is_plain_name}));
+    const sql::topic_table::definition& source = dynamic_cast<const sql::topic_table&>(*table).source();
+    // The catalog ignores case, but rights don't.
+    if (source.ranges.front().partition.topic != name)
+      return fail(errc::unknown_topic_or_partition, fmt::format("there is no topic '{}'", name));
+    return sampled_topic{source.layout, source.ranges};
+  };
+  MOLDAU_TRY_ASSIGN(sampled_topic out, open(true));
+  if (const auto view = records::read_view_header(out.layout->view_header)) {
+    out.needs_copy = view->key && out.ranges.size() == 1;
+    return out;
+  }
+  MOLDAU_TRY_ASSIGN(const auto configs, views::read_topic_configs(admin, name));
+  if (!configs.contains("cleanup.policy")) {
+    return fail(errc::topic_authorization_failed,
+                fmt::format("the service needs the right DescribeConfigs on '{0}', to know whether it is compacted; "
+                            "topic('{0}') and latest('{0}') work without it",
+                            name));
+  }
+  // With "delete" too, retention removes rows without a record that says so.
+  if (configs.at("cleanup.policy") != "compact") return out;
+  MOLDAU_TRY_ASSIGN(out, open(false));
+  out.needs_copy = true;
+  return out;
+}
+
+/// One copy, from its load until it needs a successor.
+class copy_reader {
+ public:
+  copy_reader(served_table& table, const options& with, client::admin& admin)
+      : table_(table), options_(with), admin_(admin), stop_(table.stop.get_token()) {}
+
+  /// Returns false if the topic has no current rows.
+  result<bool> open(block_store& blocks, bool samples_all) {
+    MOLDAU_TRY_ASSIGN(const client::described_topic topic, describe());
+    id_ = topic.id;
+    partitions_ = views::list_partitions(topic);
+    sql::read_options reading = options_.reading;
+    reading.samples_all = samples_all;
+    MOLDAU_TRY_ASSIGN(const sampled_topic sampled, sample_topic(std::move(reading), admin_, table_.name(), stop_));
+    if (!sampled.needs_copy) return false;
+    copy_ = std::make_shared<table_copy>(table_shape(id_.to_string(), *sampled.layout), blocks);
+    builder_.emplace(copy_, partitions_.size());
+    for (const topic_partition& partition : partitions_) positions_[partition] = offset(0);
+    for (const sql::offset_range& range : sampled.ranges) {
+      if (positions_.contains(range.partition)) positions_[range.partition] = range.begin;
+    }
+    client::consumer_options consuming = sql::read_context(options_.reading, stop_).options().consumer;
+    consuming.fetch_max_wait_ms = 500;
+    MOLDAU_TRY_ASSIGN(consumer_, client::consumer::make(std::move(consuming)));
+    MOLDAU_TRY(consumer_->assign(positions_).stopped_by(stop_).get());
+    return true;
+  }
+
+  [[nodiscard]] bool is_view() const { return copy_->shape.is_view(); }
+
+  result<void> load() {
+    // Compaction may remove a key's record for a later one beyond the ends. So the load ends with a quick round.
+    for (int round = 0; round < 2 || now_ms() - target_ms_ > ends_interval_ms * 10; ++round) {
+      MOLDAU_TRY(list_ends());
+      while (!has_reached_target()) {
+        if (now_ms() - progress_ms_ > options_.reading.consumer.client.api_timeout_ms)
+          return fail(errc::timed_out, fmt::format("no broker sends the records of '{}'", table_.name()));
+        MOLDAU_TRY(poll(/*stops_at_target=*/true));
+      }
+    }
+    table_.note_current(current_ms_ = target_ms_);
+    return builder_->finish_loading();
+  }
+
+  /// Returns only with the reason for a new copy.
+  result<void> follow() {
+    table_.publish(copy_, positions_);
+    for (std::int64_t listed_ms = now_ms(); true;) {
+      if (has_reached_target() && !builder_->has_open_commit()) {
+        table_.note_current(current_ms_ = target_ms_);
+        if (now_ms() - listed_ms >= ends_interval_ms || now_ms() < listed_ms) {
+          // A short outage needs no new copy.
+          if (const auto listed = list_ends(); !listed && !is_outage(listed.error())) return listed;
+          listed_ms = now_ms();
+        }
+      }
+      const views::positions before = positions_;
+      MOLDAU_TRY(poll(/*stops_at_target=*/false));
+      if (positions_ != before && !builder_->has_open_commit()) table_.publish(copy_, positions_);
+    }
+  }
+
+  [[nodiscard]] static bool is_outage(const error& why) {
+    return why.code != errc::unknown_topic_or_partition &&
+           (why.retriable() || why.code == errc::timed_out || why.code == errc::network_exception);
+  }
+
+ private:
+  [[nodiscard]] std::int64_t now_ms() const { return options_.reading.wall_ms(); }
+
+  result<client::described_topic> describe() {
+    MOLDAU_TRY_ASSIGN(auto topic, views::describe_topic(admin_, table_.name()));
+    if (!topic) return fail(errc::unknown_topic_or_partition, fmt::format("there is no topic '{}'", table_.name()));
+    return *std::move(topic);
+  }
+
+  result<void> list_ends() {
+    const std::int64_t time_ms = now_ms();
+    MOLDAU_TRY_ASSIGN(const client::described_topic topic, describe());
+    if (topic.id != id_ || topic.partitions.size() != partitions_.size())
+      return fail(errc::log_truncated, "its topic is new, or has more partitions");
+    MOLDAU_TRY_ASSIGN(target_, views::list_offsets(admin_, partitions_, client::offset_spec::latest(),
+                                                   client::isolation::read_committed));
+    target_ms_ = progress_ms_ = time_ms;
+    return {};
+  }
+
+  [[nodiscard]] bool has_reached_target() const {
+    return std::ranges::all_of(target_, [&](const auto& end) { return positions_.at(end.first) >= end.second; });
+  }
+
+  result<void> poll(bool stops_at_target) {
+    MOLDAU_TRY_ASSIGN(const client::polled polled,
+                      consumer_->poll(std::chrono::milliseconds(stops_at_target ? 50 : 250)).stopped_by(stop_).get());
+    if (!stops_at_target && now_ms() - current_ms_ > reload_delay_ms)
+      return fail(errc::log_truncated, "it has fallen behind its topic for over a minute");
+    std::map<topic_partition, offset> stable_ends;
+    for (const client::record_batch& batch : polled.batches) {
+      const topic_partition partition{table_.name(), batch.partition()};
+      const offset end = stops_at_target ? target_.at(partition) : offset(INT64_MAX);
+      for (const record_view& record : batch) {
+        if (record.offset >= end) break;
+        if (const auto holds_secrets = options_.reading.holds_secrets;
+            holds_secrets != nullptr && holds_secrets(record))
+          return fail(errc::topic_authorization_failed, "its records may hold secrets");
+        MOLDAU_TRY(builder_->add(batch.partition(), record));
+      }
+      stable_ends[partition] = batch.last_stable_offset();
+    }
+    for (auto& [partition, position] : positions_) {
+      const bool has_records = stable_ends.contains(partition);
+      // Markers and aborted records move the position too.
+      if (!has_records && position >= target_.at(partition) && !builder_->has_open_commit() &&
+          !std::ranges::contains(polled.ends, partition))
+        continue;
+      MOLDAU_TRY_ASSIGN(offset reached, consumer_->position(partition).stopped_by(stop_).get());
+      // A later offset may be within a commit.
+      if (stops_at_target && reached > target_.at(partition)) {
+        reached = std::max(position, target_.at(partition));
+        MOLDAU_TRY(consumer_->seek(partition, reached).stopped_by(stop_).get());
+        MOLDAU_TRY(consumer_->pause({partition}).stopped_by(stop_).get());
+        paused_.push_back(partition);
+      }
+      if (std::exchange(position, reached) != reached) progress_ms_ = now_ms();
+      MOLDAU_TRY(
+          builder_->reach(partition.partition, position, has_records ? stable_ends[partition] : offset(INT64_MAX)));
+    }
+    if (stops_at_target && has_reached_target() && !paused_.empty())
+      MOLDAU_TRY(consumer_->resume(std::exchange(paused_, {})).stopped_by(stop_).get());
+    return {};
+  }
+
+  served_table& table_;
+  const options& options_;
+  client::admin& admin_;
+  const std::stop_token stop_;
+  topic_id id_;
+  std::vector<topic_partition> partitions_;
+  std::shared_ptr<table_copy> copy_;
+  std::optional<copy_builder> builder_;
+  std::optional<client::consumer> consumer_;
+  views::positions positions_;
+  /// Those that a load has read up to their ends.
+  std::vector<topic_partition> paused_;
+  /// The last stable offsets at `target_ms_`.
+  views::positions target_;
+  std::int64_t target_ms_ = 0;
+  /// The time of the last target that was reached.
+  std::int64_t current_ms_ = 0;
+  std::int64_t progress_ms_ = 0;
+};
+
+}  // namespace
+
+bool pause_for(std::chrono::milliseconds time, const std::stop_token& stop) {
+  std::mutex unshared;
+  std::unique_lock lock(unshared);
+  std::condition_variable_any().wait_for(lock, stop, time, [] { return false; });
+  return !stop.stop_requested();
+}
+
+result<std::vector<sql::column>> describe_table(const options& with, client::admin& admin, const std::string& name,
+                                                const std::stop_token& stop) {
+  MOLDAU_TRY_ASSIGN(const sampled_topic sampled, sample_topic(with.reading, admin, name, stop));
+  return sampled.needs_copy ? table_shape("", *sampled.layout).columns : sampled.layout->columns;
+}
+
+void follow_table(served_table& table, const options& with, client::admin& admin, block_store& blocks,
+                  const std::function<void()>& on_view) {
+  bool has_copy = false;
+  bool is_watched = false;
+  // A sample may miss a field. A view's columns may also change during a load.
+  int misfits = 0;
+  while (!table.stop.stop_requested()) {
+    copy_reader reader(table, with, admin);
+    const result<bool> needs_copy = reader.open(blocks, misfits > 0);
+    if (needs_copy == false) return table.publish(nullptr, {});
+    const result<void> loaded = needs_copy ? reader.load() : std::unexpected(needs_copy.error());
+    if (loaded && reader.is_view() && !std::exchange(is_watched, true)) {
+      std::optional<client::consumer> none;
+      read_view_warning(table, with, admin, none);
+      on_view();
+    }
+    has_copy |= loaded.has_value();
+    const error why = loaded ? reader.follow().error() : loaded.error();
+    if (why.code == errc::cancelled) return;
+    misfits = loaded ? 0 : misfits + (why.code == errc::invalid_record ? 1 : 0);
+    const bool may_pass = why.code == errc::log_truncated || why.code == errc::offset_out_of_range ||
+                          (why.code == errc::invalid_record ? misfits <= 2 : has_copy && copy_reader::is_outage(why));
+    if (!loaded && !may_pass) {
+      const std::string message = fmt::format("'{}' can't be served: {}", table.name(), why.message);
+      if (has_copy) with.log(message);
+      return table.fail({why.code, message});
+    }
+    const std::string cause = why.message.substr(0, why.message.find('\n'));
+    table.note_problem("it is being loaded again: " + cause);
+    if (loaded) with.log(fmt::format("loading '{}' again: {}", table.name(), cause));
+    if (!loaded && why.code != errc::invalid_record) pause_for(std::chrono::seconds(1), table.stop.get_token());
+  }
+}
+
+void watch_view_status(served_table& table, const options& with, client::admin& admin) {
+  std::optional<client::consumer> consumer;
+  while (pause_for(std::chrono::seconds(2), table.stop.get_token())) read_view_warning(table, with, admin, consumer);
+}
+
+}  // namespace moldau::serve

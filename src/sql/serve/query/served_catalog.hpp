@@ -1,0 +1,69 @@
+#pragma once
+
+#include <map>
+#include <memory>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "sql/query/topic_catalog.hpp"
+#include "sql/serve/account.hpp"
+#include "sql/serve/table_registry.hpp"
+
+namespace moldau::serve {
+
+/// The tables of one user's queries. A plain name means the shared copy, if the topic has one and the user may read it.
+/// Everything else is read from the brokers as that user.
+class served_catalog final : public sql::catalog {
+ public:
+  /// Two more tables, on which PostgreSQL's catalog is built. No topic can have their names.
+  static constexpr std::string_view relations_name = "catalog:relations";
+  static constexpr std::string_view columns_name = "catalog:columns";
+
+  struct statement_options {
+    std::stop_token stop = {};
+    bool waits_for_writes = false;
+    bool needs_all_fields = false;
+    /// Leaves the two tables empty, while views over them are defined.
+    bool hides_topics = false;
+    /// Names and object ids. If any is a topic's, the table of columns has only those topics, because each costs a
+    /// sample.
+    std::set<std::string> described = {};
+  };
+
+  served_catalog(std::shared_ptr<account> user, const options& with, table_registry& tables);
+
+  void begin_statement(statement_options statement);
+  /// Releases the snapshots, and returns the warnings.
+  [[nodiscard]] result<std::vector<std::string>> finish_statement();
+  [[nodiscard]] bool widen_samples() { return topics_.widen_samples(); }
+  /// Whether a table of the statement has a column of this name.
+  [[nodiscard]] bool has_column(const std::string& name) const { return column_names_.contains(name); }
+
+  result<std::vector<std::string>> list_tables() override;
+  bool is_table_name(const std::string&) const override { return true; }
+  result<std::shared_ptr<const sql::table>> open(const sql::table_request& request) override;
+
+ private:
+  [[nodiscard]] result<std::shared_ptr<const sql::table>> open_table(const sql::table_request& request);
+  [[nodiscard]] result<views::positions> await_writes(const std::string& topic);
+  /// By object id.
+  [[nodiscard]] result<std::map<std::int64_t, std::string>> list_relations();
+  [[nodiscard]] result<std::shared_ptr<const sql::table>> open_relations();
+  [[nodiscard]] result<std::shared_ptr<const sql::table>> open_columns();
+  [[nodiscard]] result<std::vector<sql::column>> describe_topic(const std::string& name);
+
+  const std::shared_ptr<account> user_;
+  const options& options_;
+  table_registry& tables_;
+  std::vector<std::string> warnings_;
+  sql::topic_catalog topics_;
+  statement_options statement_;
+  /// Each mention of a table in a statement has the same snapshot. Null for a topic without a copy.
+  std::map<std::string, std::shared_ptr<const sql::table>> opened_;
+  std::map<std::string, std::string> exact_names_;
+  std::map<std::string, views::positions> awaited_;
+  std::set<std::string> column_names_;
+};
+
+}  // namespace moldau::serve

@@ -1,0 +1,158 @@
+#include "sql/serve/query/translation.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "sql/serve/query/pg_catalog.hpp"
+#include "sql/serve/query/tokens.hpp"
+
+namespace moldau::serve {
+namespace {
+
+class translator {
+ public:
+  translator(std::string_view text, std::span<const std::string> arguments) : arguments_(arguments) {
+    split_tokens(text, tokens_);
+    while (!tokens_.empty() && tokens_.back().is(";")) tokens_.pop_back();
+  }
+
+  result<translated_query> run(bool is_postgres) {
+    MOLDAU_TRY(check_statement());
+    copied_ = tokens_.front().text.data();
+    for (at_ = 0; at_ < tokens_.size(); ++at_) {
+      if (is_postgres) note_described();
+      if (near(0).kind == token_kind::parameter) {
+        MOLDAU_TRY(fill_parameter());
+      } else if (is_postgres) {
+        translate_postgres();
+      }
+    }
+    out_.text.append(copied_, tokens_.back().text.data() + tokens_.back().text.size());
+    return std::move(out_);
+  }
+
+ private:
+  [[nodiscard]] token near(std::ptrdiff_t distance) const {
+    const std::size_t index = at_ + static_cast<std::size_t>(distance);
+    return index < tokens_.size() ? tokens_[index] : token();
+  }
+
+  [[nodiscard]] static bool is_any(const token& one, std::initializer_list<std::string_view> words) {
+    return std::ranges::any_of(words, [&](std::string_view word) { return one.is(word); });
+  }
+
+  /// The engine checks this too, but takes any statement with a `PIVOT` for a query.
+  [[nodiscard]] result<void> check_statement() const {
+    if (tokens_.empty() || std::ranges::any_of(tokens_, [](const token& one) { return one.is(";"); }))
+      return fail(errc::invalid_request, "send exactly one query");
+    if (is_any(tokens_[0],
+               {"insert", "update", "delete", "merge", "create", "drop", "alter", "truncate", "copy", "grant"}))
+      return fail(read_only_code,
+                  "this service only reads; produce records to change a view, and create one with 'moldau sql'");
+    if (!is_any(tokens_[0], {"select", "from", "with", "values", "table", "(", "describe", "show", "summarize", "pivot",
+                             "unpivot"}))
+      return fail(errc::invalid_request, "only queries can run here, such as SELECT, DESCRIBE and SHOW TABLES");
+    return {};
+  }
+
+  /// Replaces `count` tokens, from the current one on.
+  void replace(std::size_t count, std::string_view by) {
+    out_.text.append(copied_, near(0).text.data()).append(by);
+    at_ += count - 1;
+    copied_ = near(0).text.data() + near(0).text.size();
+  }
+
+  result<void> fill_parameter() {
+    const std::size_t number = near(0).parameter_number();
+    if (number == 0 || number > arguments_.size())
+      return fail(errc::invalid_request, fmt::format("the parameter {} has no value", near(0).text));
+    const std::string& argument = arguments_[number - 1];
+    // Drivers add these casts. In DuckDB, they would round the value.
+    const bool is_bare_cast = near(1).is("::") && !near(3).is("(") && !near(3).is("[");
+    if (is_bare_cast && near(2).is("float")) {
+      replace(3, fmt::format(" {}::DOUBLE ", argument.empty() ? near(0).text : argument));
+    } else if (is_bare_cast && is_any(near(2), {"numeric", "decimal"}) && argument.contains(" AS DECIMAL(")) {
+      replace(3, " " + argument + " ");
+    } else if (!argument.empty()) {
+      replace(1, " " + argument + " ");
+    } else if (near(1).is("is")) {
+      replace(1, "NULL");
+    } else if (near(-1).is("(") && near(1).is(")") && is_any(near(-2), {"any", "all", "some"})) {
+      // The comparison with one item tells the item's type.
+      out_.lists.insert(number);
+      out_.text.append(copied_, near(-2).text.data());
+      copied_ = near(-1).text.data();
+    } else if (is_any(near(-1), {"+", "-", "*", "/", "%"}) || is_any(near(1), {"+", "-", "*", "/", "%"})) {
+      out_.operands.insert(number);
+    }
+    return {};
+  }
+
+  /// For `relname = 'a'` and `attrelid IN ($1, $2)`, also with casts.
+  void note_described() {
+    if (!is_any(near(0), {"relname", "table_name", "attrelid", "oid"}) || !is_any(near(1), {"=", "in"})) return;
+    std::vector<token> parts;
+    for (std::ptrdiff_t next = 2; near(next).kind != token_kind::word || near(next - 1).is("::"); ++next) {
+      const token one = near(next);
+      if (one.text.empty() || one.is(")")) return;
+      const std::size_t number = one.parameter_number();
+      split_tokens(number > 0 && number <= arguments_.size() ? arguments_[number - 1] : one.text, parts);
+      for (const token& part : parts) {
+        if (part.kind == token_kind::string || part.kind == token_kind::number) out_.described.insert(part.content());
+      }
+    }
+  }
+
+  void translate_postgres() {
+    const token one = near(0);
+    const std::string name = one.is_name() ? one.content() : "";
+    const std::size_t schema = near(2).is("pg_catalog") && near(3).is(".") ? 2 : 0;
+    if (one.kind == token_kind::string && near(1).is("::") &&
+        near(2 + static_cast<std::ptrdiff_t>(schema)).is("regclass")) {
+      std::string table = one.content();
+      if (table.starts_with("public.")) table.erase(0, 7);
+      std::erase(table, '"');
+      out_.needs_catalog = out_.reads_catalog = true;
+      replace(3 + schema, fmt::format("moldau_relation_id({})", sql::quote_text(table)));
+    } else if (one.is("operator") && near(1).is("(") && schema > 0) {
+      std::ptrdiff_t end = 4;
+      std::string symbols;
+      for (; !near(end).text.empty() && !near(end).is(")"); ++end) symbols += near(end).text;
+      if (near(end).is(")") && symbols.find_first_not_of("~!*=<>|") == std::string::npos)
+        replace(static_cast<std::size_t>(end) + 1, symbols);
+    } else if (one.is("collate") &&
+               (near(1).is("pg_catalog") || near(1).content() == "default" || near(1).text == "\"C\"")) {
+      const std::size_t count = near(1).is("pg_catalog") ? 4 : 2;
+      if (at_ + count <= tokens_.size()) replace(count, "");
+    } else if ((name == "pg_catalog" || name == "public") && near(1).is(".") && !near(-1).is(".")) {
+      replace(2, "");
+    } else if (name == "information_schema" && near(1).is(".")) {
+      out_.needs_catalog = out_.reads_catalog = true;
+      replace(1, information_schema_name);
+    } else if (is_catalog_table(name)) {
+      out_.needs_catalog = out_.reads_catalog = true;
+    } else if (is_catalog_function(name) &&
+               (near(1).is("(") || near(-1).is("::") || near(-1).is("as") || near(-1).is("."))) {
+      out_.needs_catalog = true;
+    } else if (one.is("current_schema")) {
+      out_.needs_catalog = true;
+    }
+  }
+
+  const std::span<const std::string> arguments_;
+  std::vector<token> tokens_;
+  std::size_t at_ = 0;
+  /// The text before this is in the output.
+  const char* copied_ = nullptr;
+  translated_query out_;
+};
+
+}  // namespace
+
+result<translated_query> translate_query(std::string_view text, std::span<const std::string> arguments,
+                                         bool is_postgres) {
+  return translator(is_postgres ? replace_driver_query(text) : text, arguments).run(is_postgres);
+}
+
+}  // namespace moldau::serve

@@ -1,0 +1,80 @@
+#include "sql/serve/served_table.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+namespace moldau::serve {
+
+std::optional<result<table_state>> served_table::read_state(const views::positions& ends) const {
+  const bool is_behind = state_ && *state_ && (*state_)->copy && std::ranges::any_of(ends, [&](const auto& end) {
+                           return views::position_in(reached_, end.first) < end.second;
+                         });
+  return is_behind ? std::nullopt : state_;
+}
+
+std::optional<result<table_state>> served_table::state(const views::positions& ends) const {
+  const std::scoped_lock lock(mutex_);
+  return read_state(ends);
+}
+
+result<table_state> served_table::await_state(const views::positions& ends, const std::stop_token& until) const {
+  std::unique_lock lock(mutex_);
+  if (!updated_.wait(lock, until, [&] { return read_state(ends).has_value(); })) return moldau::fail(errc::cancelled);
+  return *state_;
+}
+
+void served_table::publish(std::shared_ptr<const table_copy> copy, views::positions reached) {
+  {
+    const std::scoped_lock lock(mutex_);
+    if (state_ && !*state_) return;
+    if (!state_) {
+      state_ = table_state();
+      if (!view_warning_.empty()) (*state_)->warning = std::make_shared<const std::string>(view_warning_);
+    }
+    // A former copy is freed outside of the lock.
+    (*state_)->copy.swap(copy);
+    reached_ = std::move(reached);
+    problem_.clear();
+  }
+  updated_.notify_all();
+  notify_();
+}
+
+void served_table::fail(error why) {
+  std::optional<result<table_state>> former = std::unexpected(std::move(why));
+  {
+    const std::scoped_lock lock(mutex_);
+    if (state_ && !*state_) return;
+    state_.swap(former);
+  }
+  stop.request_stop();
+  updated_.notify_all();
+  notify_();
+}
+
+void served_table::note_problem(std::string sentence) {
+  const std::scoped_lock lock(mutex_);
+  problem_ = std::move(sentence);
+}
+
+void served_table::note_view_warning(std::string sentence) {
+  const std::scoped_lock lock(mutex_);
+  view_warning_ = std::move(sentence);
+}
+
+void served_table::update_warning(std::int64_t now_ms) {
+  constexpr std::int64_t delay_max_ms = 5000;
+  const std::scoped_lock lock(mutex_);
+  if (!state_ || !*state_ || !(*state_)->copy) return;
+  std::string sentence = view_warning_;
+  if (now_ms - current_ms_ > delay_max_ms) {
+    sentence = fmt::format("the copy of '{}' isn't up to date, because {}", name_,
+                           problem_.empty() ? "the brokers are slow or unreachable" : problem_);
+  }
+  std::shared_ptr<const std::string>& warning = (*state_)->warning;
+  if (sentence != (warning ? *warning : ""))
+    warning = sentence.empty() ? nullptr : std::make_shared<const std::string>(std::move(sentence));
+}
+
+}  // namespace moldau::serve
