@@ -31,7 +31,7 @@ from random import Random
 
 from bench import machine
 from bench.connect import Worker
-from bench.figures import OURS, Figures, make_parser
+from bench.figures import OURS, Figures, Pass, make_parser
 from bench.method import check_output
 from testbed.servers.databases import PASSWORD, Postgres
 from testbed.serving import Service
@@ -67,8 +67,11 @@ class Workloads:
     def changing(self, who: str) -> Iterator[None]:
         """The row with the id 0 is in every batch of changes."""
         chance, ended = Random(1), threading.Event()
-        command = ([machine.release_binary("moldau"), "-b", self.broker.bootstrap, "produce", "orders"] if who == OURS
-                   else self.postgres.client_command(""))
+        command = (
+            [machine.release_binary("moldau"), "-b", self.broker.bootstrap, "produce", "orders"]
+            if who == OURS
+            else self.postgres.client_command("")
+        )
 
         def write(process: subprocess.Popen[str]) -> None:
             assert process.stdin is not None
@@ -77,11 +80,15 @@ class Workloads:
                 due += 0.1
                 ids = [0, *(chance.randrange(self.rows) for _ in range(CHANGES - 1))]
                 process.stdin.write(
-                    "".join(f'{{"id":{one},"amount":7}}\n' for one in ids) if who == OURS else
-                    f"UPDATE totals SET orders = orders + 1, total = total + 7 WHERE id = ANY(ARRAY{ids});\n")
+                    "".join(f'{{"id":{one},"amount":7}}\n' for one in ids)
+                    if who == OURS
+                    else f"UPDATE totals SET orders = orders + 1, total = total + 7 WHERE id = ANY(ARRAY{ids});\n"
+                )
                 process.stdin.flush()
 
-        with subprocess.Popen(command, stdin=subprocess.PIPE, text=True, env=os.environ | {"PGPASSWORD": PASSWORD}) as process:
+        with subprocess.Popen(
+            command, stdin=subprocess.PIPE, text=True, env=os.environ | {"PGPASSWORD": PASSWORD}
+        ) as process:
             thread = threading.Thread(target=write, args=(process,))
             thread.start()
             try:
@@ -95,8 +102,10 @@ class Workloads:
         """PostgreSQL's are those of the backends that have ended, so they leave out the changes. Ours include them."""
         if who == OURS:
             return float(machine.cpu_seconds(self.service.pid))
-        machine.until("pgbench's backends have ended", lambda: self.postgres.run(
-            "SELECT count(*) FROM pg_stat_activity WHERE application_name = 'pgbench';") == "0")
+        machine.until(
+            "pgbench's backends have ended",
+            lambda: self.postgres.run("SELECT count(*) FROM pg_stat_activity WHERE application_name = 'pgbench';") == "0",
+        )
         fields = Path(f"/proc/{self.postgres.pid}/stat").read_text().rpartition(")")[2].split()
         return (int(fields[13]) + int(fields[14])) / os.sysconf("SC_CLK_TCK")
 
@@ -106,9 +115,28 @@ class Workloads:
         script.write_text(f"\\set id random(0, {self.rows - 1})\n{statement};\n")
         port = self.service.postgres_port if who == OURS else self.postgres.port
         report = subprocess.run(
-            [Postgres.programs + "pgbench", "-n", "-h", "127.0.0.1", "-p", str(port), "-U", "ada", "-T", str(self.seconds),
-             "-f", script, *map(str, options), "postgres"],
-            env=os.environ | {"PGPASSWORD": PASSWORD}, cwd=self.folder, check=True, capture_output=True, text=True).stdout
+            [
+                Postgres.programs + "pgbench",
+                "-n",
+                "-h",
+                "127.0.0.1",
+                "-p",
+                str(port),
+                "-U",
+                "ada",
+                "-T",
+                str(self.seconds),
+                "-f",
+                script,
+                *map(str, options),
+                "postgres",
+            ],
+            env=os.environ | {"PGPASSWORD": PASSWORD},
+            cwd=self.folder,
+            check=True,
+            capture_output=True,
+            text=True,
+        ).stdout
         return int(re.findall(r"actually processed: (\d+)", report)[0]), report
 
     def look_up(self, who: str, mode: str, *options: object) -> int:
@@ -116,10 +144,24 @@ class Workloads:
 
     def run_wrk(self) -> int:
         script = self.folder / "lookups.lua"
-        script.write_text("request = function() return 'GET /views/totals/rows/' .. "
-                          f"math.random(0, {self.rows - 1}) .. ' HTTP/1.1\\r\\nHost: localhost\\r\\n\\r\\n' end\n")
-        report = subprocess.run(["wrk", "-t1", f"-c{CLIENTS}", f"-d{self.seconds}s", "-s", script,
-                                 f"http://127.0.0.1:{self.service.http_port}"], check=True, capture_output=True, text=True).stdout
+        script.write_text(
+            "request = function() return 'GET /views/totals/rows/' .. "
+            f"math.random(0, {self.rows - 1}) .. ' HTTP/1.1\\r\\nHost: localhost\\r\\n\\r\\n' end\n"
+        )
+        report = subprocess.run(
+            [
+                "wrk",
+                "-t1",
+                f"-c{CLIENTS}",
+                f"-d{self.seconds}s",
+                "-s",
+                script,
+                f"http://127.0.0.1:{self.service.http_port}",
+            ],
+            check=True,
+            capture_output=True,
+            text=True,
+        ).stdout
         check_output("wrk's failures", [], re.findall(r"Non-2xx.*|Socket errors.*", report))
         return int(re.findall(r"(\d+) requests in", report)[0])
 
@@ -133,7 +175,7 @@ class Workloads:
         with self.changing(who):
             rate = self.look_up(who, "prepared") // self.seconds // 2
             self.look_up(who, "prepared", "-R", rate, "-l")
-        log, = self.folder.glob("pgbench_log.*")
+        (log,) = self.folder.glob("pgbench_log.*")
         delays = [int(line.split()[2]) / 1000 for line in log.read_text().splitlines()]
         log.unlink()
         return {"serve.lookup_p99": find_p99(delays)}
@@ -157,7 +199,9 @@ class Workloads:
                 while time.monotonic() < end:
                     arrivals += [(time.time(), key.data.recv(65536)) for key, _ in ready.select(0.1)]
         commits = [(at, int(end) - 1) for at, text in arrivals for end in re.findall(rb"\]\}\nid: \S+\.(\d+)\n", text)]
-        listed = machine.command_line(self.broker, "consume", "totals", "-e", "-o", min(last for _, last in commits), "-f", "%o %T\\n")
+        listed = machine.command_line(
+            self.broker, "consume", "totals", "-e", "-o", min(last for _, last in commits), "-f", "%o %T\\n"
+        )
         times = {int(line.split()[0]): int(line.split()[1]) for line in listed.splitlines()}
         return {"serve.subscribers_p99": find_p99([at * 1000 - times[last] for at, last in commits])}
 
@@ -172,27 +216,40 @@ class Workloads:
 def measure(bench: Figures, rows: int) -> None:
     resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
     properties = {"transaction.state.log.replication.factor": "1", "transaction.state.log.min.isr": "1"}
-    with (machine.memory_folder() as folder, machine.Fresh(OURS, folder / "broker", properties) as broker,
-          Worker(OURS, folder / "worker", broker) as worker, Service(folder, broker.bootstrap) as service,
-          contextlib.ExitStack() as stack):
+    with (
+        machine.memory_folder() as folder,
+        machine.Fresh(OURS, folder / "broker", properties) as broker,
+        Worker(OURS, folder / "worker", broker) as worker,
+        Service(folder, broker.bootstrap) as service,
+        contextlib.ExitStack() as stack,
+    ):
         (folder / "orders").write_text("".join(f'{{"id":{one},"amount":{one * 7919 % 100_003}}}\n' for one in range(rows)))
         machine.make_topic(broker, "orders", 1)
         machine.command_line(broker, "produce", "orders", folder / "orders")
-        machine.command_line(broker, "sql", "--worker", f"http://127.0.0.1:{worker.port}", f"CREATE MATERIALIZED VIEW totals AS {VIEW}")
+        machine.command_line(
+            broker, "sql", "--worker", f"http://127.0.0.1:{worker.port}", f"CREATE MATERIALIZED VIEW totals AS {VIEW}"
+        )
         postgres = TunedPostgres()
         stack.callback(postgres.remove)
-        postgres.run(f"CREATE TABLE orders AS SELECT id, id * 7919 % 100003 AS amount FROM generate_series(0::BIGINT, {rows - 1}) id;"
-                     f"CREATE TABLE totals AS {VIEW.replace('BY ALL', 'BY id')}; ALTER TABLE totals ADD PRIMARY KEY (id); VACUUM ANALYZE;")
+        postgres.run(
+            f"CREATE TABLE orders AS SELECT id, id * 7919 % 100003 AS amount FROM generate_series(0::BIGINT, {rows - 1}) id;"
+            f"CREATE TABLE totals AS {VIEW.replace('BY ALL', 'BY id')}; ALTER TABLE totals ADD PRIMARY KEY (id); VACUUM ANALYZE;"
+        )
         check_output("the sum", int(postgres.run(QUERIES["serve.sum"])), service.rows(QUERIES["serve.sum"])[0][0])
         work = Workloads(folder, broker, service, postgres, rows, 2 if bench.options.quick else 10)
         bench.peers = (POSTGRES,)
         both = [OURS, POSTGRES]
-        for row, contenders, run_pass in (
-                ("serve.load", [OURS], work.load),
-                *((f"serve.lookups.{mode}", both, functools.partial(work.lookups, mode)) for mode in ("prepared", "simple", "http")),
-                ("serve.lookup_p99", both, work.lookup_delay),
-                *((row, both, functools.partial(work.query, row)) for row in QUERIES),
-                ("serve.subscribers_p99", [OURS], work.subscribers)):
+        passes: tuple[tuple[str, list[str], Pass], ...] = (
+            ("serve.load", [OURS], work.load),
+            *(
+                (f"serve.lookups.{mode}", both, functools.partial(work.lookups, mode))
+                for mode in ("prepared", "simple", "http")
+            ),
+            ("serve.lookup_p99", both, work.lookup_delay),
+            *((row, both, functools.partial(work.query, row)) for row in QUERIES),
+            ("serve.subscribers_p99", [OURS], work.subscribers),
+        )
+        for row, contenders, run_pass in passes:
             if bench.wanted(row):
                 with bench.attempt(row):
                     bench.measure(contenders, run_pass)

@@ -15,8 +15,13 @@ class ServeTest(WithBroker):
     @classmethod
     def setUpClass(cls):
         super().setUpClass()
-        cls.worker = Worker("moldau", cls.folder / "worker", cls.broker.bootstrap, free_port(),
-                            properties={"moldau.views.dir": cls.folder / "state"})
+        cls.worker = Worker(
+            "moldau",
+            cls.folder / "worker",
+            cls.broker.bootstrap,
+            free_port(),
+            properties={"moldau.views.dir": cls.folder / "state"},
+        )
         cls.enterClassContext(cls.worker)
         cls.service = cls.enterClassContext(Service(cls.folder, cls.broker.bootstrap))
 

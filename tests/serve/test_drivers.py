@@ -18,13 +18,25 @@ class DriverTest(ReferenceTest):
             install.javac(HOME / "java", f"{HOME}/java/lib/*", CLIENTS / "ReadKinds.java")
 
         install.step("serve-java", [CLIENTS / "pom.xml", CLIENTS / "ReadKinds.java"], build)
-        self.compare(lambda **login: run_client("java", *install.QUICK_JVM, "-Duser.timezone=Europe/Prague", "-cp",
-                                                f"{HOME}/java:{HOME}/java/lib/*", "ReadKinds", **login))
+        self.compare(
+            lambda **login: run_client(
+                "java",
+                *install.QUICK_JVM,
+                "-Duser.timezone=Europe/Prague",
+                "-cp",
+                f"{HOME}/java:{HOME}/java/lib/*",
+                "ReadKinds",
+                **login,
+            )
+        )
 
     def test_pgx(self):
         environment = dict(os.environ, GOFLAGS="-trimpath", GOTOOLCHAIN="local", CGO_ENABLED="0")
-        install.step("serve-go", sorted((CLIENTS / "go").iterdir()), lambda: install.run(
-            install.go(), "build", "-o", HOME / "pgx", ".", cwd=CLIENTS / "go", env=environment))
+        install.step(
+            "serve-go",
+            sorted((CLIENTS / "go").iterdir()),
+            lambda: install.run(install.go(), "build", "-o", HOME / "pgx", ".", cwd=CLIENTS / "go", env=environment),
+        )
         self.compare(lambda **login: run_client(HOME / "pgx", **login))
 
     def test_node_postgres(self):

@@ -16,8 +16,10 @@ class FailureTest(ServeTest):
         chance, balances = random.Random(SEED), {}
 
         def transfer(count):
-            moves = [{"payer": chance.randrange(3000), "payee": chance.randrange(3000), "amount": chance.randrange(1, 100)}
-                     for _ in range(count)]
+            moves = [
+                {"payer": chance.randrange(3000), "payee": chance.randrange(3000), "amount": chance.randrange(1, 100)}
+                for _ in range(count)
+            ]
             for move in moves:
                 balances[move["payer"]] = balances.get(move["payer"], 0) - move["amount"]
                 balances[move["payee"]] = balances.get(move["payee"], 0) + move["amount"]
@@ -27,14 +29,21 @@ class FailureTest(ServeTest):
             return sum(row["balance"] for row in subscriber.rows.values())
 
         transfer(100)
-        self.create_view("balances", "SELECT id, sum(amount)::BIGINT AS balance FROM (SELECT unnest([payer, payee]) AS id, "
-                                     "unnest([-amount, amount]) AS amount FROM transfers) GROUP BY ALL")
+        self.create_view(
+            "balances",
+            "SELECT id, sum(amount)::BIGINT AS balance FROM (SELECT unnest([payer, payee]) AS id, "
+            "unnest([-amount, amount]) AS amount FROM transfers) GROUP BY ALL",
+        )
         # Small fetches end within commits.
-        other = self.enterContext(Service(self.folder, self.broker.bootstrap, "--memory", 0, "-X", "max.partition.fetch.bytes=1000"))
+        other = self.enterContext(
+            Service(self.folder, self.broker.bootstrap, "--memory", 0, "-X", "max.partition.fetch.bytes=1000")
+        )
         services = [self.service, other]
         subscriber = Subscriber(other, "/views/balances/events")
         self.addCleanup(subscriber.close)
-        failures = ["service", "connection", "service", "connection", "nothing", "nothing"] + ["broker"] * (KIND == "moldau")
+        failures = ["service", "connection", "service", "connection", "nothing", "nothing"] + ["broker"] * (
+            KIND == "moldau"
+        )
         chance.shuffle(failures)
         for failure in failures:
             transfer(2000)

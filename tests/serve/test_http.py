@@ -40,14 +40,21 @@ class HttpTest(ServeTest):
         self.produce("orders", {"city": "Prague", "amount": 100})
         self.assertEqual(service.rows("FROM large", wait=True), [(2,)])
         everything.connect(service)
-        self.assertEqual((everything.next().name, everything.rows['{"city": "Prague"}']["total"]), ("commit", Decimal("110.5")))
+        self.assertEqual(
+            (everything.next().name, everything.rows['{"city": "Prague"}']["total"]), ("commit", Decimal("110.5"))
+        )
 
-        self.create_view("revenue", "SELECT city, sum(amount) AS total, count(*) AS n FROM orders GROUP BY ALL", "CREATE OR REPLACE")
+        self.create_view(
+            "revenue", "SELECT city, sum(amount) AS total, count(*) AS n FROM orders GROUP BY ALL", "CREATE OR REPLACE"
+        )
         self.assertEqual([column["name"] for column in brno.next().data["columns"]], ["city", "total", "n"])
         self.assertEqual(service.ask("/views/revenue/rows/Brno").json["n"], 3)
 
         self.worker.ask("PUT", "/connectors/revenue/pause")
-        wait_until("the answer warns", lambda: "is paused" in service.ask("/views/revenue/rows/Brno").headers.get("Moldau-Warning", ""))
+        wait_until(
+            "the answer warns",
+            lambda: "is paused" in service.ask("/views/revenue/rows/Brno").headers.get("Moldau-Warning", ""),
+        )
         self.assertIn("is paused", brno.next().data["warning"])
         self.assertIn("is paused", service.ask("/query", "FROM revenue").json["warnings"][0])
         self.produce("orders", {"city": "Brno", "amount": 1})
@@ -65,7 +72,9 @@ class HttpTest(ServeTest):
         self.assertEqual(service.rows("FROM people ORDER BY 1", wait=True), [("ada", 36), ("eve", 2)])
         self.ok("topic", "alter", "people", "-p", 2)
         self.put("people", {"ada": {"age": 36.5, "city": "London"}}, "-p", 1)
-        self.assertEqual(service.ask("/views/people/rows/ada?wait").json, {"_key": "ada", "age": Decimal("36.5"), "city": "London"})
+        self.assertEqual(
+            service.ask("/views/people/rows/ada?wait").json, {"_key": "ada", "age": Decimal("36.5"), "city": "London"}
+        )
         self.assertEqual(service.rows("SELECT count(*) FROM topic('people')"), [(5,)])
 
     def test_a_key_of_several_parts_and_repeated_requests(self):
@@ -73,8 +82,10 @@ class HttpTest(ServeTest):
         self.create_view("daily", "SELECT page, day::DATE AS day, count(*) AS n FROM visits GROUP BY ALL")
         paths = ["7/2026-01-31", "07/2026%2D01-31", "8/2026-01-31", "7/January", "7", "7/2026-01-31"]
         with socket.create_connection(("127.0.0.1", self.service.http_port), 60) as connection:
-            connection.sendall("".join(f"GET /views/daily/rows/{path} HTTP/1.1\r\nHost: localhost\r\n\r\n" for path in paths).encode()
-                               + b"GET /views/daily/rows/7/2026-01-31 HTTP/1.1\r\nHost: rebound.example\r\nConnection: close\r\n\r\n")
+            connection.sendall(
+                "".join(f"GET /views/daily/rows/{path} HTTP/1.1\r\nHost: localhost\r\n\r\n" for path in paths).encode()
+                + b"GET /views/daily/rows/7/2026-01-31 HTTP/1.1\r\nHost: rebound.example\r\nConnection: close\r\n\r\n"
+            )
             statuses = [line.split()[1] for line in connection.makefile() if line.startswith("HTTP/1.1")]
         self.assertEqual(statuses, ["200", "200", "404", "400", "400", "200", "403"])
         subscriber = self.subscribe("/views/daily/events?key=[7,%222026-01-31%22]")
@@ -82,16 +93,30 @@ class HttpTest(ServeTest):
 
     def test_queries_take_values_and_are_confined(self):
         service = self.service
-        self.produce("notes", {"id": 1, "text": "'); --", "at": "2026-01-01T00:30:00+01:00"}, {"id": 2, "text": "b", "at": "2026-01-01T00:00:00Z"})
+        self.produce(
+            "notes",
+            {"id": 1, "text": "'); --", "at": "2026-01-01T00:30:00+01:00"},
+            {"id": 2, "text": "b", "at": "2026-01-01T00:00:00Z"},
+        )
         self.assertEqual(service.rows("SELECT id FROM notes WHERE text = $1 AND id = ANY($2)", "'); --", [1, 2]), [(1,)])
-        self.assertEqual(service.rows("SELECT id FROM notes WHERE \"at\" >= $1", "2026-01-01T00:00:00Z"), [(2,)])
-        self.assertEqual(service.rows("SELECT $1, $2, {'a': [1, NULL]}, 2::HUGEINT ** 0, 'a'::ENUM('a'), [1, 2]::INT[2]", 0.1, None),
-                         [(Decimal("0.1"), None, {"a": [1, None]}, 1, "a", [1, 2])])
+        self.assertEqual(service.rows('SELECT id FROM notes WHERE "at" >= $1', "2026-01-01T00:00:00Z"), [(2,)])
+        self.assertEqual(
+            service.rows("SELECT $1, $2, {'a': [1, NULL]}, 2::HUGEINT ** 0, 'a'::ENUM('a'), [1, 2]::INT[2]", 0.1, None),
+            [(Decimal("0.1"), None, {"a": [1, None]}, 1, "a", [1, 2])],
+        )
         self.assertEqual(len(service.rows("FROM range(20000)")), 20000)
         secret = self.folder / "secret.csv"
         secret.write_text("a\nhidden\n")
-        for query in (f"FROM '{secret}'", f"FROM read_text('{secret}')", f"COPY (SELECT 1) TO '{secret}'", "SET threads = 1",
-                      "CREATE TABLE notes AS PIVOT (SELECT 1 AS a) ON a", "SELECT 1; SELECT 2", "INSTALL httpfs", "SELECT $1"):
+        for query in (
+            f"FROM '{secret}'",
+            f"FROM read_text('{secret}')",
+            f"COPY (SELECT 1) TO '{secret}'",
+            "SET threads = 1",
+            "CREATE TABLE notes AS PIVOT (SELECT 1 AS a) ON a",
+            "SELECT 1; SELECT 2",
+            "INSTALL httpfs",
+            "SELECT $1",
+        ):
             reply = service.ask("/query", query)
             self.assertIn(reply.status, (400, 404), query)
             self.assertNotIn("hidden", reply.text)
@@ -100,14 +125,26 @@ class HttpTest(ServeTest):
     def test_limits_of_time_and_memory(self):
         self.ok("topic", "create", "wide", "-p", 1, "-c", "cleanup.policy=compact")
         self.put("wide", {number: {"n": number, "text": "x" * 500} for number in range(2000)})
-        options = ("--memory", 0, "--query-memory", "16M", "--query-timeout", "10s", "--allow-origin", "https://app.example")
+        options = (
+            "--memory",
+            0,
+            "--query-memory",
+            "16M",
+            "--query-timeout",
+            "10s",
+            "--allow-origin",
+            "https://app.example",
+        )
         with Service(self.folder, self.broker.bootstrap, *options) as service:
             self.assertEqual(service.rows("SELECT sum(n), sum(len(text)) FROM wide"), [(1999000, 1000000)])
             reply = service.ask("/views/wide/rows/5", headers={"Origin": "https://app.example"})
             self.assertEqual((reply.json["n"], reply.headers["Access-Control-Allow-Origin"]), (5, "https://app.example"))
             self.assertGreater(service.metric("disk_bytes"), 700_000)
             self.assertIn("--query-memory", service.ask("/query", "SELECT a.text FROM wide a, wide b").text)
-            self.assertIn("Out of Memory", service.ask("/query", "SELECT count(DISTINCT a.text || a.n || b.n) FROM wide a, wide b").text)
+            self.assertIn(
+                "Out of Memory",
+                service.ask("/query", "SELECT count(DISTINCT a.text || a.n || b.n) FROM wide a, wide b").text,
+            )
             self.assertEqual(service.stop(), 0)
         with Service(self.folder, self.broker.bootstrap, "--query-timeout", "300ms") as service:
             self.assertEqual(service.ask("/query", "SELECT sum(range) FROM range(10000000000000)").status, 504)

@@ -16,6 +16,7 @@ def login(user, password=None):
 
 def ask_postgres(service, user, password, query):
     """Returns all that the server sends after the handshake."""
+
     def frame(kind, body):
         return kind + struct.pack(">i", len(body) + 4) + body
 
@@ -23,8 +24,12 @@ def ask_postgres(service, user, password, query):
         plain.sendall(frame(b"", struct.pack(">hh", 1234, 5679)))
         assert plain.recv(1) == b"S"
         with service.tls.wrap_socket(plain, server_hostname="localhost") as secure:
-            secure.sendall(frame(b"", b"\0\3\0\0user\0" + user.encode() + b"\0\0") + frame(b"p", password.encode() + b"\0")
-                           + frame(b"Q", query.encode() + b"\0") + frame(b"X", b""))
+            secure.sendall(
+                frame(b"", b"\0\3\0\0user\0" + user.encode() + b"\0\0")
+                + frame(b"p", password.encode() + b"\0")
+                + frame(b"Q", query.encode() + b"\0")
+                + frame(b"X", b"")
+            )
             return secure.makefile("rb").read()
 
 
@@ -39,19 +44,41 @@ class LoginTest(WithFolder):
             cluster.allow(user, "read", "--topic", "prices")
         cluster.allow("boss", "read", "--topic", "Salaries")
         cluster.allow("ada", "describe", "--topic", "Salaries")
-        write_properties(self.folder / "tls", {"ssl.keystore.type": "PEM", "ssl.keystore.location": cluster.authority.issue("serve").pem})
-        service = self.enterContext(Service(
-            self.folder, cluster.bootstrap, "--command-config", cluster.client_file, "-X", "sasl.mechanism=SCRAM-SHA-512",
-            "-X", "sasl.username=node", "-X", "sasl.password=node-secret", "--login", "--tls", self.folder / "tls",
-            authority=cluster.authority.certificate))
+        write_properties(
+            self.folder / "tls", {"ssl.keystore.type": "PEM", "ssl.keystore.location": cluster.authority.issue("serve").pem}
+        )
+        service = self.enterContext(
+            Service(
+                self.folder,
+                cluster.bootstrap,
+                "--command-config",
+                cluster.client_file,
+                "-X",
+                "sasl.mechanism=SCRAM-SHA-512",
+                "-X",
+                "sasl.username=node",
+                "-X",
+                "sasl.password=node-secret",
+                "--login",
+                "--tls",
+                self.folder / "tls",
+                authority=cluster.authority.certificate,
+            )
+        )
 
         self.assertEqual(service.ask("/health").status, 200)
         self.assertEqual(service.ask("/views/prices/rows/ada").status, 401)
         self.assertEqual(service.ask("/views/prices/rows/ada", headers=login("ada", "wrong")).status, 401)
         self.assertEqual(service.ask("/views/Salaries/rows/ada", headers=login("boss")).json["of"], "Salaries-value")
         for name in ("Salaries", "salaries"):
-            for path, body in ((f"/views/{name}/rows/ada", None), (f"/views/{name}/events", None), ("/query", f"FROM {name}"),
-                               ("/query", f"FROM topic('{name}')"), ("/query", f"FROM query('FROM {name}')"), ("/query", f"DESCRIBE {name}")):
+            for path, body in (
+                (f"/views/{name}/rows/ada", None),
+                (f"/views/{name}/events", None),
+                ("/query", f"FROM {name}"),
+                ("/query", f"FROM topic('{name}')"),
+                ("/query", f"FROM query('FROM {name}')"),
+                ("/query", f"DESCRIBE {name}"),
+            ):
                 self.assertEqual(service.ask(path, body, login("ada")).status, 403, (path, body))
         self.assertEqual(service.ask("/query", "SHOW TABLES", login("ada")).json["rows"], [{"name": "prices"}])
 

@@ -15,9 +15,21 @@ from testbed.servers.databases import Postgres
 EXPRESSIONS = """SELECT 1::SMALLINT AS a, 2 AS b, count(*), sum(id), max(day), 'a0eebc99-9c0b-4ef8-bb6d-6bb9bd380a11'::UUID AS c,
     INTERVAL '-14 months 3 days 04:05:06.5' AS d, INTERVAL '0 days' AS e, '{"a": [1]}'::JSON AS f, 1e-5::FLOAT8 AS g,
     ARRAY[1.5, 0.25]::DECIMAL(5,2)[] AS h, ARRAY[DATE '2026-01-01'] AS i, 0.000001::DECIMAL(9,7) AS j FROM kinds"""
-PARAMETERS = [True, 2 ** 40, 0.1, Decimal("-12345.678900"), "'; --", b"\0\xff\\", datetime.date(1999, 12, 31), datetime.time(1, 2, 3, 4),
-              datetime.datetime(1969, 1, 1, 1, 1, 1, 1), datetime.datetime(2026, 1, 1, tzinfo=datetime.UTC),
-              datetime.timedelta(days=-3, seconds=5), uuid.UUID(int=2 ** 127 + 5), ["a,b", None, '"']]
+PARAMETERS = [
+    True,
+    2**40,
+    0.1,
+    Decimal("-12345.678900"),
+    "'; --",
+    b"\0\xff\\",
+    datetime.date(1999, 12, 31),
+    datetime.time(1, 2, 3, 4),
+    datetime.datetime(1969, 1, 1, 1, 1, 1, 1),
+    datetime.datetime(2026, 1, 1, tzinfo=datetime.UTC),
+    datetime.timedelta(days=-3, seconds=5),
+    uuid.UUID(int=2**127 + 5),
+    ["a,b", None, '"'],
+]
 
 
 def run_program(name, *words, **login):
@@ -29,24 +41,41 @@ class PostgresTest(ReferenceTest):
         return self.enterContext(psycopg.connect(host="127.0.0.1", port=self.service.postgres_port, autocommit=True))
 
     def test_psql(self):
-        for command in ("SELECT * FROM kinds ORDER BY id", "SELECT * FROM kinds WHERE id = 2", EXPRESSIONS, r"\d kinds",
-                        "SET TimeZone = 'America/St_Johns'; SELECT instant, instant::DATE AS day FROM kinds ORDER BY id",
-                        "SELECT column_name, data_type, udt_name FROM information_schema.columns WHERE table_name = 'kinds' "
-                        "ORDER BY ordinal_position"):
+        for command in (
+            "SELECT * FROM kinds ORDER BY id",
+            "SELECT * FROM kinds WHERE id = 2",
+            EXPRESSIONS,
+            r"\d kinds",
+            "SET TimeZone = 'America/St_Johns'; SELECT instant, instant::DATE AS day FROM kinds ORDER BY id",
+            "SELECT column_name, data_type, udt_name FROM information_schema.columns WHERE table_name = 'kinds' "
+            "ORDER BY ordinal_position",
+        ):
             with self.subTest(command):
                 self.compare(lambda command=command, **login: run_program("psql", "-X", "-c", command, **login))
-        for command, wanted in ((r"\dt", "public|kinds|table"), (r"\d", "public|seeds|table"), (r"\dt+ k*", "public|kinds|table"),
-                                (r"\d+ seeds", "_offset|bigint"), (r"\dn", "public"), (r"\l", "moldau")):
+        for command, wanted in (
+            (r"\dt", "public|kinds|table"),
+            (r"\d", "public|seeds|table"),
+            (r"\dt+ k*", "public|kinds|table"),
+            (r"\d+ seeds", "_offset|bigint"),
+            (r"\dn", "public"),
+            (r"\l", "moldau"),
+        ):
             with self.subTest(command):
-                self.assertIn(wanted, run_program("psql", "-XAt", "-c", command, host="127.0.0.1", port=self.service.postgres_port))
+                self.assertIn(
+                    wanted, run_program("psql", "-XAt", "-c", command, host="127.0.0.1", port=self.service.postgres_port)
+                )
 
     def test_pgbench_needs_no_engine(self):
         script = self.folder / "lookup.sql"
         script.write_text("\\set id random(1, 5)\nSELECT whole, words FROM kinds WHERE id = :id;\n")
         before = self.service.metric("lookups_total"), self.service.metric("query_seconds_count")
         for mode in ("simple", "extended", "prepared"):
-            run_program("pgbench", "-n", "-t", "50", "-M", mode, "-f", script, host="127.0.0.1", port=self.service.postgres_port)
-        self.assertEqual((self.service.metric("lookups_total"), self.service.metric("query_seconds_count")), (before[0] + 150, before[1]))
+            run_program(
+                "pgbench", "-n", "-t", "50", "-M", mode, "-f", script, host="127.0.0.1", port=self.service.postgres_port
+            )
+        self.assertEqual(
+            (self.service.metric("lookups_total"), self.service.metric("query_seconds_count")), (before[0] + 150, before[1])
+        )
 
     def test_psycopg(self):
         def read(**login):
@@ -57,10 +86,25 @@ class PostgresTest(ReferenceTest):
                     queries = [("SELECT * FROM kinds ORDER BY id", None), (EXPRESSIONS, None)]
                     queries += [("SELECT * FROM kinds WHERE id = %s", [number]) for number in range(7)]
                     queries += [(f"SELECT {'%b' if binary else '%s'} AS x", [value]) for value in PARAMETERS[:-1]]
-                    queries += [("SELECT id FROM kinds WHERE id = ANY(%s) AND amount > %s ORDER BY id LIMIT %s", [[1, 2, 3], Decimal("-0.5"), 5])]
+                    queries += [
+                        (
+                            "SELECT id FROM kinds WHERE id = ANY(%s) AND amount > %s ORDER BY id LIMIT %s",
+                            [[1, 2, 3], Decimal("-0.5"), 5],
+                        )
+                    ]
                     for query, values in queries:
-                        out.append((cursor.execute(query, values).fetchall(), [(one.name, one.type_code) for one in cursor.description]))
-                for query in ("SELECT * FROM missing", "SELECT missing FROM kinds", "SELECT FROM WHERE (", "SELECT 'x'::INTEGER"):
+                        out.append(
+                            (
+                                cursor.execute(query, values).fetchall(),
+                                [(one.name, one.type_code) for one in cursor.description],
+                            )
+                        )
+                for query in (
+                    "SELECT * FROM missing",
+                    "SELECT missing FROM kinds",
+                    "SELECT FROM WHERE (",
+                    "SELECT 'x'::INTEGER",
+                ):
                     with self.assertRaises(psycopg.Error) as raised, connection.transaction():
                         connection.execute(query)
                     out.append(raised.exception.sqlstate)
@@ -71,18 +115,41 @@ class PostgresTest(ReferenceTest):
             self.connect().execute("DELETE FROM kinds")
 
     def test_asyncpg(self):
-        casts = ["BOOLEAN", "BIGINT", "FLOAT8", "NUMERIC", "TEXT", "BYTEA", "DATE", "TIME", "TIMESTAMP", "TIMESTAMPTZ", "INTERVAL", "UUID", "TEXT[]"]
+        casts = [
+            "BOOLEAN",
+            "BIGINT",
+            "FLOAT8",
+            "NUMERIC",
+            "TEXT",
+            "BYTEA",
+            "DATE",
+            "TIME",
+            "TIMESTAMP",
+            "TIMESTAMPTZ",
+            "INTERVAL",
+            "UUID",
+            "TEXT[]",
+        ]
 
         async def read(dbname, **login):
             async with asyncpg.create_pool(database=dbname, min_size=1, max_size=1, **login) as pool:
                 out = [await pool.fetch("SELECT * FROM kinds ORDER BY id"), await pool.fetch(EXPRESSIONS)]
                 row = await pool.fetchrow("SELECT * FROM kinds WHERE id = $1", 3)
                 for name in COLUMNS:
-                    out.append(await pool.fetch(f"SELECT id FROM kinds WHERE {name} = $1 ORDER BY id LIMIT $2", row[name], 5))
+                    out.append(
+                        await pool.fetch(f"SELECT id FROM kinds WHERE {name} = $1 ORDER BY id LIMIT $2", row[name], 5)
+                    )
                 for value, cast in zip(PARAMETERS, casts, strict=True):
                     out.append(await pool.fetch(f"SELECT $1::{cast} AS x", value))
-                out.append(await pool.fetch("SELECT id FROM kinds WHERE id = ANY($1) AND ($2::TEXT IS NULL OR words = $2) "
-                                            "AND amount * $3 > 1 ORDER BY id", [1, 3], None, Decimal("0.5")))
+                out.append(
+                    await pool.fetch(
+                        "SELECT id FROM kinds WHERE id = ANY($1) AND ($2::TEXT IS NULL OR words = $2) "
+                        "AND amount * $3 > 1 ORDER BY id",
+                        [1, 3],
+                        None,
+                        Decimal("0.5"),
+                    )
+                )
                 async with pool.acquire() as connection, connection.transaction():
                     out.append([row async for row in connection.cursor("SELECT id FROM kinds ORDER BY id", prefetch=3)])
                 return [[dict(row) for row in rows] for rows in out]
@@ -91,16 +158,31 @@ class PostgresTest(ReferenceTest):
 
     def test_sqlalchemy(self):
         def read(driver, dbname, user, **login):
-            engine = sqlalchemy.create_engine(sqlalchemy.URL.create(f"postgresql+{driver}", username=user, database=dbname, **login))
+            engine = sqlalchemy.create_engine(
+                sqlalchemy.URL.create(f"postgresql+{driver}", username=user, database=dbname, **login)
+            )
             self.addCleanup(engine.dispose)
             table = sqlalchemy.Table("kinds", sqlalchemy.MetaData(), autoload_with=engine)
             inspector = sqlalchemy.inspect(engine)
             with engine.connect() as connection:
-                rows = [connection.execute(query).all() for query in (
-                    table.select().order_by(table.c.id), table.select().where(table.c.id == 2),
-                    sqlalchemy.select(sqlalchemy.func.count()).where(table.c.twice == 0.1, table.c.amount < Decimal("0.0001")))]
-            return (rows, [(column.name, repr(column.type), column.nullable) for column in table.columns], inspector.get_schema_names(),
-                    sorted(inspector.get_table_names()), inspector.get_view_names(), inspector.has_table("missing"))
+                rows = [
+                    connection.execute(query).all()
+                    for query in (
+                        table.select().order_by(table.c.id),
+                        table.select().where(table.c.id == 2),
+                        sqlalchemy.select(sqlalchemy.func.count()).where(
+                            table.c.twice == 0.1, table.c.amount < Decimal("0.0001")
+                        ),
+                    )
+                ]
+            return (
+                rows,
+                [(column.name, repr(column.type), column.nullable) for column in table.columns],
+                inspector.get_schema_names(),
+                sorted(inspector.get_table_names()),
+                inspector.get_view_names(),
+                inspector.has_table("missing"),
+            )
 
         for driver in ("psycopg", "psycopg2"):
             with self.subTest(driver):
@@ -130,7 +212,9 @@ class PostgresTest(ReferenceTest):
         self.addCleanup(self.ok, "topic", "delete", "clicks", "pages")
 
         async def read():
-            connection = await asyncpg.connect(host="127.0.0.1", port=self.service.postgres_port, server_settings={"moldau.wait": "on"})
+            connection = await asyncpg.connect(
+                host="127.0.0.1", port=self.service.postgres_port, server_settings={"moldau.wait": "on"}
+            )
             query = "SELECT n FROM pages WHERE page = $1"
             for count in (2, 3):
                 self.produce("clicks", {"page": "a"})

@@ -44,7 +44,9 @@ class Subscriber:
 
     def connect(self, service: "Service") -> None:
         connection = service.connect()
-        connection.request("GET", self.path, headers=self.headers | ({"Last-Event-ID": self.last_id} if self.last_id else {}))
+        connection.request(
+            "GET", self.path, headers=self.headers | ({"Last-Event-ID": self.last_id} if self.last_id else {})
+        )
         self.response = connection.getresponse()
         assert self.response.status == 200, self.response.read()
 
@@ -85,11 +87,20 @@ class Service(Server):
         self.tls = ssl.create_default_context(cafile=authority) if authority else None
 
     def launch(self) -> Self:
-        return self.spawn([os.environ["MOLDAU_BIN"], "serve", "--http", f"127.0.0.1:{self.http_port}", "--postgres",
-                           f"127.0.0.1:{self.postgres_port}", *self.options])
+        return self.spawn(
+            [
+                os.environ["MOLDAU_BIN"],
+                "serve",
+                "--http",
+                f"127.0.0.1:{self.http_port}",
+                "--postgres",
+                f"127.0.0.1:{self.postgres_port}",
+                *self.options,
+            ]
+        )
 
     def is_ready(self) -> bool:
-        return b"Serving on " in self.log.read_bytes()[self.log_start:]
+        return b"Serving on " in self.log.read_bytes()[self.log_start :]
 
     def connect(self) -> http.client.HTTPConnection:
         if self.tls:

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 #include <sched.h>
+#include <sys/resource.h>
 
 #include <algorithm>
 #include <cstdlib>
@@ -131,6 +132,11 @@ void add_serve_options(CLI::App& to, serve_arguments& given) {
 int run_serve(const context& in, const serve_arguments& given) {
   auto options = read_serve_options(in, given);
   if (!options) return report(options.error());
+  // The usual soft limit is too low for a thousand subscribers.
+  if (rlimit files{}; ::getrlimit(RLIMIT_NOFILE, &files) == 0) {
+    files.rlim_cur = files.rlim_max;
+    ::setrlimit(RLIMIT_NOFILE, &files);
+  }
   const error why = serve::run_service(*std::move(options), [](const std::string& urls) {
     static_cast<void>(io::write_out(fmt::format("Serving on {}\n", urls)));
     static_cast<void>(io::flush_out());

@@ -8,6 +8,7 @@
 #include <algorithm>
 #include <cerrno>
 #include <cstdlib>
+#include <filesystem>
 #include <system_error>
 
 namespace moldau::serve {
@@ -52,6 +53,9 @@ result<block_store::block> block_store::store_on_disk(std::string_view bytes) {
   const std::scoped_lock lock(mutex_);
   if (!file_ || file_->used_bytes + taken_bytes > file_->size_bytes) {
     auto next = std::make_shared<mapped_file>();
+    // If this fails, so does the next call.
+    std::error_code ignored;
+    std::filesystem::create_directories(folder_, ignored);
     std::string path = folder_ + "/moldau-serve-XXXXXX";
     next->descriptor = ::mkostemp(path.data(), O_CLOEXEC);
     if (next->descriptor < 0 || ::unlink(path.c_str()) != 0) return failure(errno);

@@ -29,10 +29,15 @@ bool has_later_offset(std::string_view seen, std::string_view current) {
 }  // namespace
 
 result<shared_bytes> subscription::next(const std::shared_ptr<const table_copy>& current) {
+  const auto too_slow = [] {
+    return fail(errc::offset_out_of_range, "the subscriber reads more slowly than the rows change");
+  };
+  // A snapshot keeps replaced rows alive, so it ends as soon as nothing can follow it.
+  if (snapshot_ && !copy_->history.after(snapshot_->mark.sequence)) return too_slow();
   if (snapshot_) return continue_snapshot({});
   while (copy_) {
     const auto event = copy_->history.after(sequence_);
-    if (!event) return fail(errc::offset_out_of_range, "the subscriber reads more slowly than the rows change");
+    if (!event) return too_slow();
     if (!*event) break;
     if ((*event)->text.empty()) return begin_snapshot();
     sequence_ = (*event)->mark.sequence;

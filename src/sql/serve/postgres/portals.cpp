@@ -28,6 +28,11 @@ void session::portal::take_answer(std::shared_ptr<const query_answer> from) {
   for (std::size_t i = 0; i < fields.size(); ++i) columns.push_back({i, fields[i].name});
 }
 
+void session::portal::note_description() const {
+  std::vector<std::uint32_t>& types = of->described.emplace();
+  for (const lookup_plan::column& one : columns) types.push_back(to_column_type(fields[one.index]).oid);
+}
+
 bool session::portal::is_binary(std::size_t column) const {
   return !binary_columns.empty() && binary_columns[binary_columns.size() == 1 ? 0 : column];
 }
@@ -89,6 +94,8 @@ rt::task<outcome<void>> session::run(portal& to) {
   }
   if (done) done = check_columns(to);
   to.has_run = done.has_value();
+  // pgjdbc keeps the description of a prepared statement's first result.
+  if (done && !of.described && to.of != spare_statement_) to.note_description();
   co_return done;
 }
 

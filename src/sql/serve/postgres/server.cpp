@@ -6,7 +6,8 @@ namespace moldau::serve::postgres {
 namespace {
 
 constexpr std::size_t login_message_bytes_max = 10'000;
-constexpr std::size_t message_bytes_max = std::size_t{4} << 20U;
+constexpr std::size_t message_bytes_max = std::size_t{1} << 20U;
+constexpr std::size_t unsent_bytes_max = std::size_t{64} << 10U;
 
 /// The message stays in the input.
 rt::task<outcome<message>> read_login_message(channel& client, bool has_type) {
@@ -116,7 +117,7 @@ rt::task<void> server::run_session(channel& client, startup_request startup, use
     if (*next) {
       is_open = co_await running.handle(**next);
       client.consume((*next)->size_bytes);
-      if (out.size() < message_bytes_max / 64) continue;
+      if (out.size() < unsent_bytes_max) continue;
     }
     if (is_open) is_open = co_await client.flush();
     if (*next || !is_open) continue;

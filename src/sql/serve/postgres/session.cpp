@@ -253,9 +253,7 @@ rt::task<outcome<void>> session::describe(body_reader in) {
     for (const std::uint32_t type : described.of->parameter_types) append_big_endian(out_, type);
   }
   append_description(described);
-  auto& types = described.of->described.emplace();
-  for (const lookup_plan::column& one : described.columns)
-    types.push_back(to_column_type(described.fields[one.index]).oid);
+  described.note_description();
   co_return done;
 }
 

@@ -70,6 +70,8 @@ class session {
     /// Keeps the memory, so that the next lookup allocates nothing.
     void close();
     void take_answer(std::shared_ptr<const query_answer> from);
+    /// Later results of the statement must have these types.
+    void note_description() const;
     [[nodiscard]] bool is_binary(std::size_t column) const;
   };
 

@@ -8,7 +8,6 @@
 
 #include "sql/serve/postgres/settings.hpp"
 #include "sql/serve/postgres/types.hpp"
-#include "sql/serve/query/served_catalog.hpp"
 
 namespace moldau::serve {
 namespace {
@@ -189,8 +188,8 @@ bool is_catalog_function(std::string_view name) {
 std::vector<std::string> list_catalog_definitions() {
   std::vector<std::string> out = {
       define_types(), fmt::format("CREATE SCHEMA IF NOT EXISTS {}", information_schema_name),
-      fmt::format("CREATE OR REPLACE TEMP VIEW moldau_relations AS FROM topic('{}')", served_catalog::relations_name),
-      fmt::format("CREATE OR REPLACE TEMP VIEW moldau_columns AS FROM topic('{}')", served_catalog::columns_name),
+      fmt::format("CREATE OR REPLACE TEMP VIEW moldau_relations AS FROM topic('{}')", relations_table_name),
+      fmt::format("CREATE OR REPLACE TEMP VIEW moldau_columns AS FROM topic('{}')", columns_table_name),
       fmt::format("CREATE OR REPLACE TEMP MACRO version() AS 'PostgreSQL {} (moldau)'", postgres::server_version)};
   for (const std::string_view name : catalog_types)
     out.push_back(fmt::format("CREATE OR REPLACE TEMP TYPE {} AS VARCHAR", name));

@@ -8,6 +8,9 @@
 /// and can't be extended. Temporary objects come first in its search path, so these hide it.
 namespace moldau::serve {
 
+/// No topic can have these names.
+inline constexpr std::string_view relations_table_name = "catalog:relations";
+inline constexpr std::string_view columns_table_name = "catalog:columns";
 inline constexpr std::string_view information_schema_name = "moldau_information";
 
 /// Names are in lower case.

@@ -6,6 +6,7 @@
 #include "sql/serve/follower.hpp"
 #include "sql/serve/postgres/types.hpp"
 #include "sql/serve/query/copy_table.hpp"
+#include "sql/serve/query/pg_catalog.hpp"
 
 namespace moldau::serve {
 namespace {
@@ -81,10 +82,10 @@ result<std::shared_ptr<const sql::table>> served_catalog::open(const sql::table_
 }
 
 result<std::shared_ptr<const sql::table>> served_catalog::open_table(const sql::table_request& request) {
-  if (request.name == relations_name || request.name == columns_name) {
+  if (request.name == relations_table_name || request.name == columns_table_name) {
     std::shared_ptr<const sql::table>& known = opened_[request.name];
     if (!known) {
-      MOLDAU_TRY_ASSIGN(known, request.name == relations_name ? open_relations() : open_columns());
+      MOLDAU_TRY_ASSIGN(known, request.name == relations_table_name ? open_relations() : open_columns());
     }
     return known;
   }

@@ -16,15 +16,11 @@ namespace moldau::serve {
 /// Everything else is read from the brokers as that user.
 class served_catalog final : public sql::catalog {
  public:
-  /// Two more tables, on which PostgreSQL's catalog is built. No topic can have their names.
-  static constexpr std::string_view relations_name = "catalog:relations";
-  static constexpr std::string_view columns_name = "catalog:columns";
-
   struct statement_options {
     std::stop_token stop = {};
     bool waits_for_writes = false;
     bool needs_all_fields = false;
-    /// Leaves the two tables empty, while views over them are defined.
+    /// Leaves the two tables of pg_catalog.hpp empty, for a statement that reads no row.
     bool hides_topics = false;
     /// Names and object ids. If any is a topic's, the table of columns has only those topics, because each costs a
     /// sample.

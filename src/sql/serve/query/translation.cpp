@@ -19,6 +19,11 @@ class translator {
 
   result<translated_query> run(bool is_postgres) {
     MOLDAU_TRY(check_statement());
+    // The engine's list would have the catalog's views too.
+    if (tokens_.size() <= 3 && tokens_[0].is("show") && is_any(tokens_.back(), {"tables", "topics"})) {
+      return translated_query{.text = fmt::format("SELECT name FROM topic('{}') ORDER BY 1", relations_table_name),
+                              .reads_catalog = true};
+    }
     copied_ = tokens_.front().text.data();
     for (at_ = 0; at_ < tokens_.size(); ++at_) {
       if (is_postgres) note_described();

@@ -222,7 +222,7 @@ TEST(ServedCopy, FreesReplacedRows) {
 }
 
 TEST(ServedCopy, NamesTheRemedyIfTheDiskRefusesItsRows) {
-  block_store blocks(0, "/no/such/folder");
+  block_store blocks(0, "/dev/null/folder");
   EXPECT_TRUE(blocks.store("rows").error().message.contains("--data"));
 }
 
