@@ -104,26 +104,31 @@ constexpr catalog_definition empty_tables[] = {
     {"pg_views", "t:schemaname t:viewname t:viewowner t:definition"},
 };
 
+/// A subquery here has columns whose names no argument uses, or it would capture that argument.
 constexpr catalog_definition catalog_macros[] = {
-    {"moldau_relation_id", "(given) AS (SELECT id FROM moldau_relations r WHERE r.name = given)"},
+    {"moldau_relation_id", R"sql((given) AS (SELECT moldau_id FROM moldau_relations moldau_r(moldau_id, moldau_name)
+        WHERE moldau_name = given))sql"},
     {"moldau_current_setting", "(x) AS x"},
     {"moldau_current_database", "(x) AS x"},
     {"moldau_current_catalog", "(x) AS x"},
     {"moldau_current_user", "(x) AS x"},
     {"moldau_session_user", "(x) AS x"},
+    // SQLAlchemy passes this name as a parameter.  The session has filled in those that are constants.
+    {"current_setting", R"sql((x) AS if(x = 'default_table_access_method', 'heap',
+        (SELECT value FROM duckdb_settings() moldau_s(moldau_name) WHERE moldau_name = x)))sql"},
     {"current_schema", "() AS 'public'"},
     {"current_schemas", "(implicit) AS if(implicit, ['pg_catalog', 'public'], ['public'])"},
-    {"format_type", R"sql((given, modifier) AS (SELECT replace(t.sql_name, 'numeric', 'numeric' ||
-        if(modifier > 0, format('({},{})', (modifier - 4) >> 16, (modifier - 4) & 65535), ''))
-        FROM moldau_types t WHERE t.oid = given))sql"},
-    {"to_regtype", "(given) AS (SELECT t.oid FROM moldau_types t WHERE given IN (t.typname, t.sql_name))"},
-    {"to_regclass", "(given) AS (SELECT r.name FROM moldau_relations r WHERE given IN (r.name, 'public.' || r.name))"},
+    {"format_type", R"sql((given, modifier) AS replace(
+        (SELECT moldau_text FROM moldau_type_names WHERE moldau_id = given), 'numeric', 'numeric' ||
+        if(modifier > 0, format('({},{})', (modifier - 4) >> 16, (modifier - 4) & 65535), '')))sql"},
+    {"to_regtype", "(given) AS (SELECT moldau_id FROM moldau_type_names WHERE given IN (moldau_name, moldau_text))"},
+    {"to_regclass", R"sql((given) AS (SELECT moldau_name FROM moldau_relations moldau_r(moldau_id, moldau_name)
+        WHERE given IN (moldau_name, 'public.' || moldau_name)))sql"},
     {"quote_ident",
      R"sql((x) AS if(regexp_full_match(x, '[a-z_][a-z0-9_]*'), x, '"' || replace(x, '"', '""') || '"'))sql"},
-    {"json_build_object",
-     "(a, b) AS json_object(a, b), (a, b, c, d) AS json_object(a, b, c, d), (a, b, c, d, e, f) AS "
-     "json_object(a, b, c, d, e, f), (a, b, c, d, e, f, g, h, i, j, k, l, m, n) AS "
-     "json_object(a, b, c, d, e, f, g, h, i, j, k, l, m, n)"},
+    {"json_build_object", R"sql((a, b) AS json_object(a::TEXT, b), (a, b, c, d) AS json_object(a::TEXT, b, c::TEXT, d),
+        (a, b, c, d, e, f, g, h, i, j, k, l, m, n) AS json_object(a::TEXT, b, c::TEXT, d, e::TEXT, f, g::TEXT, h,
+        i::TEXT, j, k::TEXT, l, m::TEXT, n))sql"},
     {"array_lower", "(x, dimension) AS if(len(x) > 0, 1, NULL)"},
     {"array_upper", "(x, dimension) AS nullif(len(x), 0)"},
     {"set_config", "(name, value, is_local) AS if(name = 'jit', value, error('use SET instead of set_config'))"},
@@ -187,7 +192,9 @@ bool is_catalog_function(std::string_view name) {
 
 std::vector<std::string> list_catalog_definitions() {
   std::vector<std::string> out = {
-      define_types(), fmt::format("CREATE SCHEMA IF NOT EXISTS {}", information_schema_name),
+      define_types(),
+      "CREATE OR REPLACE TEMP VIEW moldau_type_names(moldau_id, moldau_name, moldau_text) AS FROM moldau_types",
+      fmt::format("CREATE SCHEMA IF NOT EXISTS {}", information_schema_name),
       fmt::format("CREATE OR REPLACE TEMP VIEW moldau_relations AS FROM topic('{}')", relations_table_name),
       fmt::format("CREATE OR REPLACE TEMP VIEW moldau_columns AS FROM topic('{}')", columns_table_name),
       fmt::format("CREATE OR REPLACE TEMP MACRO version() AS 'PostgreSQL {} (moldau)'", postgres::server_version)};
