@@ -43,8 +43,7 @@ rt::task<void> run_session(std::string_view input) {
   static sample::source source;
   source.queries.clear();
   std::string output;
-  postgres::session session(source, {postgres::settings(), "ada", "shop"}, output,
-                            []() -> rt::task<bool> { co_return true; });
+  postgres::session session(source, {postgres::settings(), "ada"}, output, []() -> rt::task<bool> { co_return true; });
   for (bool is_open = true; is_open;) {
     const auto next = postgres::find_message(input, true, input_bytes_max);
     if (!next || !*next) break;

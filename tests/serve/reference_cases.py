@@ -25,7 +25,7 @@ QUERY = (
     + ", ".join(
         "CASE id "
         + " ".join(f"WHEN {number} THEN '{text}'::{kind}" for number, text in enumerate(texts, 1))
-        + f" END AS {name}"
+        + f" END::{kind} AS {name}"
         for name, (kind, *texts) in COLUMNS.items()
     )
     + """, CASE id WHEN 1 THEN ARRAY[id, NULL] WHEN 2 THEN ARRAY[]::BIGINT[] END AS numbers,

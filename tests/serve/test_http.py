@@ -60,6 +60,10 @@ class HttpTest(ServeTest):
         self.produce("orders", {"city": "Brno", "amount": 1})
         self.assertIn("hasn't read the earlier writes", service.ask("/views/revenue/rows/Brno?wait").text)
 
+        self.assertEqual(service.ask("/views/large/rows/0").json, {"n": 2})
+        self.ok("sql", "--worker", f"http://{self.worker.name}", "DROP MATERIALIZED VIEW large")
+        wait_until("it warns", lambda: "was dropped" in service.ask("/views/large/rows/0").headers.get("Moldau-Warning", ""))
+
         self.ok("topic", "delete", "revenue")
         self.assertEqual(next(event for event in brno if event.name == "failure").data["error"]["code"], "not_found")
 
@@ -76,6 +80,10 @@ class HttpTest(ServeTest):
             service.ask("/views/people/rows/ada?wait").json, {"_key": "ada", "age": Decimal("36.5"), "city": "London"}
         )
         self.assertEqual(service.rows("SELECT count(*) FROM topic('people')"), [(5,)])
+        self.ok("topic", "alter", "people", "-c", "cleanup.policy=compact,delete")
+        self.ok("topic", "delete-records", "people", "0:4")
+        self.ok("topic", "alter", "people", "-c", "cleanup.policy=compact")
+        wait_until("the deleted row is gone", lambda: service.ask("/views/people/rows/eve").status == 404)
 
     def test_a_key_of_several_parts_and_repeated_requests(self):
         self.produce("visits", {"page": 7, "day": "2026-01-31"})

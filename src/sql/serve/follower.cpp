@@ -27,7 +27,16 @@ void read_view_warning(served_table& table, const options& with, client::admin& 
   sql::read_context context(std::move(reading), table.stop.get_token());
   if (consumer) context.return_consumer(*std::exchange(consumer, std::nullopt));
   sql::warn_of_stale_view(context, admin, table.name());
-  table.note_view_warning(std::move(warning));
+  const std::string state_topic = sql::view_state_topic(table.name());
+  const auto state = views::describe_topic(admin, state_topic);
+  if (state && !*state)
+    warning = fmt::format("the view '{}' may be out of date: it was dropped, or its state topic is in another cluster",
+                          table.name());
+  if (!state && state.error().code == errc::topic_authorization_failed) {
+    warning = fmt::format("the view '{}' may be out of date; to tell, the service needs the right Read on '{}'",
+                          table.name(), state_topic);
+  }
+  table.note_warning(std::move(warning));
   if (auto kept = context.take_consumer()) consumer = *std::move(kept);
 }
 
@@ -89,6 +98,7 @@ class copy_reader {
     for (const sql::offset_range& range : sampled.ranges) {
       if (positions_.contains(range.partition)) positions_[range.partition] = range.begin;
     }
+    begins_ = positions_;
     client::consumer_options consuming = sql::read_context(options_.reading, stop_).options().consumer;
     consuming.fetch_max_wait_ms = 500;
     MOLDAU_TRY_ASSIGN(consumer_, client::consumer::make(std::move(consuming)));
@@ -114,7 +124,7 @@ class copy_reader {
 
   /// Returns only with the reason for a new copy.
   result<void> follow() {
-    table_.publish(copy_, positions_);
+    publish();
     for (std::int64_t listed_ms = now_ms(); true;) {
       if (has_reached_target() && !builder_->has_open_commit()) {
         table_.note_current(current_ms_ = target_ms_);
@@ -126,7 +136,7 @@ class copy_reader {
       }
       const views::positions before = positions_;
       MOLDAU_TRY(poll(/*stops_at_target=*/false));
-      if (positions_ != before && !builder_->has_open_commit()) table_.publish(copy_, positions_);
+      if (positions_ != before && !builder_->has_open_commit()) publish();
     }
   }
 
@@ -137,6 +147,11 @@ class copy_reader {
 
  private:
   [[nodiscard]] std::int64_t now_ms() const { return options_.reading.wall_ms(); }
+
+  void publish() {
+    if (!is_view()) table_.note_warning(builder_->describe_migrations());
+    table_.publish(copy_, positions_);
+  }
 
   result<client::described_topic> describe() {
     MOLDAU_TRY_ASSIGN(auto topic, views::describe_topic(admin_, table_.name()));
@@ -149,6 +164,11 @@ class copy_reader {
     MOLDAU_TRY_ASSIGN(const client::described_topic topic, describe());
     if (topic.id != id_ || topic.partitions.size() != partitions_.size())
       return fail(errc::log_truncated, "its topic is new, or has more partitions");
+    // Compaction leaves a partition's beginning alone.
+    MOLDAU_TRY_ASSIGN(
+        const views::positions begins,
+        views::list_offsets(admin_, partitions_, client::offset_spec::earliest(), client::isolation::read_committed));
+    if (views::count_lag(begins_, begins) > 0) return fail(errc::log_truncated, "records of its topic were deleted");
     MOLDAU_TRY_ASSIGN(target_, views::list_offsets(admin_, partitions_, client::offset_spec::latest(),
                                                    client::isolation::read_committed));
     target_ms_ = progress_ms_ = time_ms;
@@ -209,6 +229,7 @@ class copy_reader {
   std::shared_ptr<table_copy> copy_;
   std::optional<copy_builder> builder_;
   std::optional<client::consumer> consumer_;
+  views::positions begins_;
   views::positions positions_;
   /// Those that a load has read up to their ends.
   std::vector<topic_partition> paused_;

@@ -30,7 +30,7 @@ void served_table::publish(std::shared_ptr<const table_copy> copy, views::positi
     if (state_ && !*state_) return;
     if (!state_) {
       state_ = table_state();
-      if (!view_warning_.empty()) (*state_)->warning = std::make_shared<const std::string>(view_warning_);
+      if (!topic_warning_.empty()) (*state_)->warning = std::make_shared<const std::string>(topic_warning_);
     }
     // A former copy is freed outside of the lock.
     (*state_)->copy.swap(copy);
@@ -58,16 +58,16 @@ void served_table::note_problem(std::string sentence) {
   problem_ = std::move(sentence);
 }
 
-void served_table::note_view_warning(std::string sentence) {
+void served_table::note_warning(std::string sentence) {
   const std::scoped_lock lock(mutex_);
-  view_warning_ = std::move(sentence);
+  topic_warning_ = std::move(sentence);
 }
 
 void served_table::update_warning(std::int64_t now_ms) {
   constexpr std::int64_t delay_max_ms = 5000;
   const std::scoped_lock lock(mutex_);
   if (!state_ || !*state_ || !(*state_)->copy) return;
-  std::string sentence = view_warning_;
+  std::string sentence = topic_warning_;
   if (now_ms - current_ms_ > delay_max_ms) {
     sentence = fmt::format("the copy of '{}' isn't up to date, because {}", name_,
                            problem_.empty() ? "the brokers are slow or unreachable" : problem_);

@@ -41,8 +41,10 @@ class served_table {
   void fail(error why);
   /// The copy has every record that existed at this time.
   void note_current(std::int64_t time_ms) { current_ms_ = time_ms; }
+  /// The reason why the copy isn't following, until it publishes again.
   void note_problem(std::string sentence);
-  void note_view_warning(std::string sentence);
+  /// A doubt about the topic's own rows, such as a paused view. Empty for none.
+  void note_warning(std::string sentence);
   /// Call it every second, because a follower that waits for a broker says nothing.
   void update_warning(std::int64_t now_ms);
 
@@ -64,7 +66,7 @@ class served_table {
   std::optional<result<table_state>> state_;
   views::positions reached_;
   std::string problem_;
-  std::string view_warning_;
+  std::string topic_warning_;
 };
 
 }  // namespace moldau::serve

@@ -47,6 +47,17 @@ result<void> copy_builder::finish_loading() {
   return copy_->rows.publish(make_mark());
 }
 
+std::string copy_builder::describe_migrations() const {
+  std::set<std::string> names = rows_.backfilled_columns();
+  names.insert(rows_.reused_columns().begin(), rows_.reused_columns().end());
+  for (const sql::column* const renamed : rows_.renamed_columns()) names.insert(renamed->name);
+  if (names.empty()) return {};
+  return fmt::format(
+      "the source's table has been migrated, so older rows may have other values there in {}; "
+      "a query of these columns with latest() tells more",
+      fmt::join(names, " and "));
+}
+
 commit_mark copy_builder::make_mark() const {
   return {sequence_, fmt::format("{}{}", shape_.epoch, fmt::join(ends_, "-"))};
 }

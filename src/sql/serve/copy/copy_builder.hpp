@@ -29,6 +29,8 @@ class copy_builder {
   /// Call it at a last stable offset.
   [[nodiscard]] result<void> finish_loading();
 
+  /// For a captured table: names the columns in which a migration may have left wrong values. Otherwise empty.
+  [[nodiscard]] std::string describe_migrations() const;
   /// Whether it has records of an unfinished commit.
   [[nodiscard]] bool has_open_commit() const { return has_open_commit_; }
 

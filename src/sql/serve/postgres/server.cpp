@@ -106,8 +106,7 @@ rt::task<void> server::run_session(channel& client, startup_request startup, use
     const length_prefix message(out, 'K');
     append_big_endian(out, key);
   }
-  session running(user, {std::move(startup.variables), startup.user, startup.database}, out,
-                  [&client] { return client.flush(); });
+  session running(user, {std::move(startup.variables), startup.user}, out, [&client] { return client.flush(); });
   const std::shared_ptr<void> entry(nullptr, [this, key](void*) { sessions_.erase(key); });
   sessions_.emplace(key, &running);
   bool is_open = co_await running.handle({.type = 'S'});

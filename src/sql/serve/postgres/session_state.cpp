@@ -138,10 +138,10 @@ std::string session_state::fill_in_variables(std::string_view text, std::span<co
       value = current_.find(sql::fold_case(at(first + 2).content()));
       last += 3;
     } else if (at(first).is("current_database") && at(first + 1).is("(") && at(first + 2).is(")")) {
-      value = database_;
+      value = database_name;
       last += 2;
     } else if (at(first).is("current_catalog")) {
-      value = database_;
+      value = database_name;
     } else if ((at(first).is("current_user") || at(first).is("session_user")) && !at(first + 1).is("(")) {
       value = user_;
     }

@@ -22,8 +22,8 @@ class session_state {
     bool closes_portals = false;
   };
 
-  session_state(settings initial, std::string user, std::string database)
-      : initial_(initial), current_(std::move(initial)), user_(std::move(user)), database_(std::move(database)) {}
+  session_state(settings initial, std::string user)
+      : initial_(initial), current_(std::move(initial)), user_(std::move(user)) {}
 
   /// `tokens` isn't empty.
   [[nodiscard]] static bool is_command(std::span<const token> tokens);
@@ -50,7 +50,7 @@ class session_state {
   /// Within a transaction: the variables after a rollback, and after a commit.
   std::optional<std::pair<settings, settings>> endings_;
   const std::string user_;
-  const std::string database_;
+
   char status_ = 'I';
 };
 

@@ -12,6 +12,8 @@
 namespace moldau::serve::postgres {
 
 inline constexpr std::string_view server_version = "15.0";
+/// Whichever name a client connects with. Tools compare it with the catalog's.
+inline constexpr std::string_view database_name = "moldau";
 
 /// A session's variables. It refuses a value that the answers wouldn't follow, and stores those that change nothing.
 class settings {

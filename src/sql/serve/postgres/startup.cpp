@@ -36,21 +36,19 @@ outcome<startup_request> parse_startup(std::string_view body) {
     outcome<void> done;
     if (name == "user") {
       out.user = value;
-    } else if (name == "database") {
-      out.database = value;
     } else if (name.starts_with("_pq_.")) {
       out.needs_negotiation = true;
       out.unknown_extensions.emplace_back(name);
     } else if (name == "options") {
       done = apply_startup_options(value, out.variables);
-    } else if (name != "client_encoding") {
+    } else if (name != "database" && name != "client_encoding") {
       // A client takes its encoding from the ParameterStatus.
       done = out.variables.set(sql::fold_case(name), value);
     }
     if (!done) return std::unexpected(done.error());
   }
   if (!in.is_complete()) return refuse(protocol_violation, "the startup message is malformed");
-  if (out.database.empty()) out.database = out.user;
+
   return out;
 }
 

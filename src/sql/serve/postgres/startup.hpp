@@ -14,7 +14,7 @@ struct startup_request {
 
   purpose kind = purpose::session;
   std::string user = {};
-  std::string database = {};
+
   settings variables = {};
   /// Whether the client must be told that the protocol is 3.0, and which of its extensions are unknown.
   bool needs_negotiation = false;

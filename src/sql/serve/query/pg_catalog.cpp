@@ -133,6 +133,7 @@ constexpr catalog_definition catalog_macros[] = {
     {"array_upper", "(x, dimension) AS nullif(len(x), 0)"},
     {"set_config", "(name, value, is_local) AS if(name = 'jit', value, error('use SET instead of set_config'))"},
     {"pg_advisory_unlock_all", "() AS ''"},
+    {"pg_backend_pid", "() AS 0"},
     {"pg_is_in_recovery", "() AS false"},
     {"pg_encoding_to_char", "(x) AS 'UTF8'"},
     {"pg_get_userbyid", "(x) AS 'moldau'"},
@@ -173,7 +174,7 @@ std::string define_types() {
                     one.oid, one.array_oid, one.name, one.sql_name, one.size_bytes));
   }
   return fmt::format(
-      "CREATE OR REPLACE TEMP TABLE moldau_types AS FROM (VALUES {}) t(oid, typname, sql_name, typlen, typelem, "
+      "CREATE OR REPLACE TEMP VIEW moldau_types AS FROM (VALUES {}) t(oid, typname, sql_name, typlen, typelem, "
       "typarray)",
       fmt::join(rows, ", "));
 }

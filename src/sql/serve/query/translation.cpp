@@ -130,6 +130,8 @@ class translator {
                (near(1).is("pg_catalog") || near(1).content() == "default" || near(1).text == "\"C\"")) {
       const std::size_t count = near(1).is("pg_catalog") ? 4 : 2;
       if (at_ + count <= tokens_.size()) replace(count, "");
+    } else if (name == "moldau" && near(1).is(".") && near(2).content() == "public" && near(3).is(".")) {
+      replace(4, "");
     } else if ((name == "pg_catalog" || name == "public") && near(1).is(".") && !near(-1).is(".")) {
       replace(2, "");
     } else if (name == "information_schema" && near(1).is(".")) {

@@ -42,7 +42,7 @@ class PostgresSession : public testing::Test {
 
  private:
   std::string output_;
-  session session_{source, {settings(), "ada", "shop"}, output_, []() -> rt::task<bool> { co_return true; }};
+  session session_{source, {settings(), "ada"}, output_, []() -> rt::task<bool> { co_return true; }};
 };
 
 TEST_F(PostgresSession, LooksUpAKeyWithoutTheEngine) {
