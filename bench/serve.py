@@ -41,7 +41,7 @@ CLIENTS = 8
 SUBSCRIBERS = 1000
 # Ten times a second.
 CHANGES = 1000
-VIEW = "SELECT id, 'customer ' || id AS name, count(*) AS orders, sum(amount)::BIGINT AS total FROM orders GROUP BY ALL"
+VIEW = "SELECT id, 'customer ' || id AS name, count(*) AS orders, sum(amount)::BIGINT AS total FROM orders GROUP BY id"
 QUERIES = {"serve.top": "SELECT * FROM totals ORDER BY total DESC LIMIT 20", "serve.sum": "SELECT sum(total) FROM totals"}
 
 
@@ -233,7 +233,7 @@ def measure(bench: Figures, rows: int) -> None:
         stack.callback(postgres.remove)
         postgres.run(
             f"CREATE TABLE orders AS SELECT id, id * 7919 % 100003 AS amount FROM generate_series(0::BIGINT, {rows - 1}) id;"
-            f"CREATE TABLE totals AS {VIEW.replace('BY ALL', 'BY id')}; ALTER TABLE totals ADD PRIMARY KEY (id); VACUUM ANALYZE;"
+            f"CREATE TABLE totals AS {VIEW}; ALTER TABLE totals ADD PRIMARY KEY (id); VACUUM ANALYZE;"
         )
         check_output("the sum", int(postgres.run(QUERIES["serve.sum"])), service.rows(QUERIES["serve.sum"])[0][0])
         work = Workloads(folder, broker, service, postgres, rows, 2 if bench.options.quick else 10)

@@ -123,7 +123,7 @@ bool session::look_up(portal& to, const table_state& table) {
   key_parts_.clear();
   for (const lookup_plan::condition* const condition : plan.key) {
     const result_kind part = shape.key_fields[key_parts_.size()].kind;
-    result_kind given = result_kind::unknown;
+
     key_parts_.push_back(condition->constant);
     if (const std::size_t number = condition->parameter) {
       if (number > to.arguments.size() || !to.arguments[number - 1]) return false;
@@ -131,12 +131,11 @@ bool session::look_up(portal& to, const table_state& table) {
       const std::uint32_t oid = to.of->parameter_types[number - 1];
       const type_entry* const type = find_type(oid);
       if (oid != 0 && (type == nullptr || type->oid != oid || !compares_exactly(type->kind, part))) return false;
-      if (oid != 0) given = type->kind;
     }
     // The engine knows the session's time zone, and that a timestamp's text may have a zone to ignore.
     const bool is_zoned = key_parts_.back().ends_with("+00") || key_parts_.back().ends_with('Z');
     if (part == result_kind::instant && !is_zoned && state_.variables().time_zone() != nullptr) return false;
-    if ((part == result_kind::timestamp || part == result_kind::date) && given == result_kind::unknown &&
+    if ((part == result_kind::timestamp || part == result_kind::date) &&
         key_parts_.back().find_first_of("+-Z", 10) != std::string_view::npos)
       return false;
   }

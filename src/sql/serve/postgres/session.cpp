@@ -6,6 +6,7 @@
 
 #include "sql/serve/postgres/parameters.hpp"
 #include "sql/serve/postgres/types.hpp"
+#include "sql/serve/query/literals.hpp"
 
 namespace moldau::serve::postgres {
 namespace {
@@ -206,8 +207,9 @@ rt::task<outcome<void>> session::bind(body_reader in) {
       to.arguments[i].reset();
       continue;
     }
-    // A plain text takes its type from its place in the query, but an array's text can't.
-    if (types[i] == 0 && (is_binary_format(formats, i) || value->starts_with('{')) && !(*of)->is_command) {
+    // A plain text takes its type from its place in the query, but DuckDB can't read these two forms.
+    if (types[i] == 0 && (is_binary_format(formats, i) || value->starts_with('{') || is_zoned_date(*value)) &&
+        !(*of)->is_command) {
       portal described{.of = *of};
       const outcome<void> done = co_await describe_statement(described);
       if (!done) co_return done;

@@ -44,7 +44,9 @@ result<std::string> make_literal(result_kind kind, std::string_view text) {
     if (!bytes) return fail(errc::invalid_argument, "write bytes as \\x and pairs of hexadecimal digits");
     return fmt::format("from_hex('{}')", values::to_hex(*bytes));
   }
-  MOLDAU_TRY_ASSIGN(std::string quoted, make_text_literal(text));
+  const bool needs_time = kind >= result_kind::date && kind <= result_kind::instant && is_zoned_date(text);
+  MOLDAU_TRY_ASSIGN(std::string quoted,
+                    make_text_literal(std::string(text).insert(needs_time ? 11 : 0, needs_time ? "00:00:00" : "")));
   if (kind == result_kind::text || kind >= result_kind::list) return quoted;
   // DuckDB would round it.
   if (kind >= result_kind::int16 && kind <= result_kind::int64 && text.find_first_of(".eE") != std::string_view::npos)

@@ -13,6 +13,11 @@
 /// Errors: `invalid_argument`.
 namespace moldau::serve {
 
+/// Whether the text is like `2026-01-31 +01`, as pgjdbc sends a date.
+[[nodiscard]] inline bool is_zoned_date(std::string_view text) {
+  return text.size() >= 14 && text[4] == '-' && text[10] == ' ' && (text[11] == '+' || text[11] == '-');
+}
+
 /// A text whose type is that of its place in the query.
 [[nodiscard]] result<std::string> make_text_literal(std::string_view text);
 /// A scalar of this kind, in PostgreSQL's text form. A decimal keeps its own digits.

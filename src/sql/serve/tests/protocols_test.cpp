@@ -114,6 +114,7 @@ TEST(QueryParameters, StayOneValueAndAreReplacedOnlyOutsideOfTextAndComments) {
           ->text,
       "SELECT '$1', \"$1\", E'\\'$1', $a$ $1 $a$, /* /* $1 */ $1 */ a$1, - ('''); DROP --\\') ");
   EXPECT_EQ(to_literal(1009, R"({"a\"}",NULL, b })"), R"(CAST(([('a"}'), NULL, ('b')]) AS VARCHAR[]))");
+  EXPECT_EQ(to_literal(1082, "2030-01-01 +01"), "CAST(('2030-01-01 00:00:00+01') AS DATE)");
   EXPECT_FALSE(to_literal(1700, "1); DROP"));
   EXPECT_FALSE(make_text_literal("a\0b"s));
   EXPECT_EQ(translate_query("CREATE TABLE t AS PIVOT x ON y", {}, false).error().code, read_only_code);
