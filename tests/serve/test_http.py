@@ -62,7 +62,9 @@ class HttpTest(ServeTest):
 
         self.assertEqual(service.ask("/views/large/rows/0").json, {"n": 2})
         self.ok("sql", "--worker", f"http://{self.worker.name}", "DROP MATERIALIZED VIEW large")
-        wait_until("it warns", lambda: "was dropped" in service.ask("/views/large/rows/0").headers.get("Moldau-Warning", ""))
+        wait_until(
+            "it warns", lambda: "was dropped" in service.ask("/views/large/rows/0").headers.get("Moldau-Warning", "")
+        )
 
         self.ok("topic", "delete", "revenue")
         self.assertEqual(next(event for event in brno if event.name == "failure").data["error"]["code"], "not_found")
@@ -128,7 +130,8 @@ class HttpTest(ServeTest):
             reply = service.ask("/query", query)
             self.assertIn(reply.status, (400, 404), query)
             self.assertNotIn("hidden", reply.text)
-        self.assertEqual(service.ask("/query", "SELECT 1", {"Origin": "https://other.example"}).status, 403)
+        self.assertEqual(service.ask("/query", "SELECT 1".ljust(900_000), {"Origin": "https://other.example"}).status, 403)
+        self.assertEqual(service.ask("/query", "SELECT 1".ljust(2_000_000)).status, 413)
 
     def test_limits_of_time_and_memory(self):
         self.ok("topic", "create", "wide", "-p", 1, "-c", "cleanup.policy=compact")
@@ -138,8 +141,6 @@ class HttpTest(ServeTest):
             0,
             "--query-memory",
             "16M",
-            "--query-timeout",
-            "10s",
             "--allow-origin",
             "https://app.example",
         )

@@ -35,7 +35,13 @@ class http_connection {
       }
       if (!answer_repeated_lookup()) co_await serve_request();
     }
-    std::ignore = co_await client_.flush();
+    bool is_open = co_await client_.flush();
+    // Closing over unread input would reset the connection before the client has seen its refusal.
+    client_.seconds_left = 2;
+    while (is_open && has_unread_body_) {
+      client_.consume(client_.input().size());
+      is_open = co_await client_.read();
+    }
   }
 
  private:
@@ -98,6 +104,7 @@ class http_connection {
       client_.consume(consumed);
       if (state == http::request_parser::state::done) break;
       if (state == http::request_parser::state::failed) {
+        has_unread_body_ = true;
         responses_.add_error(parser.error_status(), "bad_request", parser.error_sentence());
         co_return false;
       }
@@ -126,6 +133,7 @@ class http_connection {
     const std::optional<http::target> target = http::parse_target(parser.target_text());
     result<void> done = fail(errc::invalid_argument, "the path is malformed");
     if (target) done = co_await admit(head, *target);
+    has_unread_body_ = has_body && !done;
     if (!done) co_return responses_.add_error(done.error());
     responses_.keeps_alive = false;
     const bool is_whole = co_await receive(parser, false);
@@ -197,11 +205,12 @@ class http_connection {
       }
     }
     if (is_query) co_return co_await answer_query(request.body, waits);
-    const result<table_state> table = co_await user_->open(path[1], waits, {});
+    result<table_state> table = co_await user_->open(path[1], waits, {});
     if (!table) co_return std::unexpected(table.error());
     if (!table->copy) co_return needs_key(path[1]);
     stream.table = path[1];
-    if (is_events) co_return co_await stream_events(parts_, *user_, client_, responses_, std::move(stream), *table);
+    if (is_events)
+      co_return co_await stream_events(parts_, *user_, client_, responses_, std::move(stream), *std::move(table));
     key_parts_.assign(path.begin() + 3, path.end());
     if (answer_lookup(*table)) co_return result<void>();
     std::string key;
@@ -227,6 +236,7 @@ class http_connection {
   /// Of the last request.
   std::shared_ptr<user_access> user_;
   repeated_head last_head_;
+  bool has_unread_body_ = false;
 
   // Kept for their memory.
   std::string head_text_;
