@@ -232,7 +232,8 @@ def measure(bench: Figures, rows: int) -> None:
         postgres = TunedPostgres()
         stack.callback(postgres.remove)
         postgres.run(
-            f"CREATE TABLE orders AS SELECT id, id * 7919 % 100003 AS amount FROM generate_series(0::BIGINT, {rows - 1}) id;"
+            f"CREATE TABLE orders AS SELECT id, id * 7919 % 100003 AS amount "
+            f"FROM generate_series(0::BIGINT, {rows - 1}) id;"
             f"CREATE TABLE totals AS {VIEW}; ALTER TABLE totals ADD PRIMARY KEY (id); VACUUM ANALYZE;"
         )
         check_output("the sum", int(postgres.run(QUERIES["serve.sum"])), service.rows(QUERIES["serve.sum"])[0][0])

@@ -12,7 +12,8 @@ import sqlalchemy
 from reference_cases import COLUMNS, ReferenceTest, run_client
 from testbed.servers.databases import Postgres
 
-EXPRESSIONS = """SELECT 1::SMALLINT AS a, 2 AS b, count(*), sum(id), max(day), 'a0eebc99-9c0b-4ef8-bb6d-6bb9bd380a11'::UUID AS c,
+EXPRESSIONS = """SELECT 1::SMALLINT AS a, 2 AS b, count(*), sum(id), max(day),
+    'a0eebc99-9c0b-4ef8-bb6d-6bb9bd380a11'::UUID AS c,
     INTERVAL '-14 months 3 days 04:05:06.5' AS d, INTERVAL '0 days' AS e, '{"a": [1]}'::JSON AS f, 1e-5::FLOAT8 AS g,
     ARRAY[1.5, 0.25]::DECIMAL(5,2)[] AS h, ARRAY[DATE '2026-01-01'] AS i, 0.000001::DECIMAL(9,7) AS j FROM kinds"""
 PARAMETERS = [
