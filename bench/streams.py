@@ -4,7 +4,7 @@
 Rows: streams.{filter,flat_map,count,count_hot,window,stream_table,stream_stream,count_large}.{per_cpu,wall},
 streams.restore, streams.memory, streams.first_output, streams.count_large.{memory,state_mb},
 streams.exactly_once.{share,wall}, streams.longest_pause, streams.ordered.{per_cpu,share,delay},
-streams.unordered.delay, streams.edition_join.{per_cpu,share},
+streams.unordered.delay, streams.loaded_join.per_cpu,
 streams.nexmark.{q1,q3,q5,q7,q8}.{per_cpu,wall}, streams.failover and streams.failover.since_kill.
 docs/internals/benchmarks.md defines them.
 
@@ -33,7 +33,7 @@ EXACTLY_ONCE = {"processing.guarantee": "exactly_once_v2", "commit.interval.ms":
 # A fetch brings one batch of the input. The producer still has room for the changelog's share of a budget of 16 MiB.
 SMALL_BUFFERS = {"producer.buffer.memory": MB, "consumer.fetch.max.bytes": MB // 8,
                  "consumer.queued.max.messages.kbytes": 128, "buffered.records.per.partition": 100}
-TABLE_JOINS = ("stream_table", "edition_join")
+TABLE_JOINS = ("stream_table", "loaded_join")
 
 
 @dataclasses.dataclass(frozen=True)
@@ -77,7 +77,7 @@ WORKLOADS = {
 # Unsaved rows may fill 9/16 of the budget, and each of these takes 72 bytes. So the thread saves at 5 million of them.
 LARGE_SAVE = Workload("count", 7_000_000, keys=6_000_000, value_bytes=16, budget_mb=612)
 ORDERED = Workload("last_value", 1_000_000, keys=10_000)
-EDITION_JOIN = Workload("edition_join", 1_000_000, keys=100_000)
+LOADED_JOIN = Workload("loaded_join", 1_000_000, keys=100_000)
 # Of `streams.ordered.delay`, at 1,000 a second.
 LIVE_RECORDS = 10_000
 # Rows that come from another row's passes: the workload, the row, and the field of a pass's result.
@@ -188,21 +188,13 @@ class StreamsBench(Figures):
 
             self.measure([OURS], both_passes)
 
-    def measure_edition_join(self, load: Workload) -> None:
-        """Our rate with the edition's defaults, and its share of the rate without `repartition_joins` in the same round."""
+    def measure_loaded_join(self, load: Workload) -> None:
+        """Our rate with the defaults: both topics pass through repartition topics, and the table is loaded first."""
         with workload_jvms(self.broker, self.folder) as jvms:
             full = WorkloadInput(load, self.broker, self.folder)
-            rounds = itertools.count()
-
-            def both_passes(who: str) -> dict[str, float]:
-                seconds = {}
-                for kind in method.turns(["direct", "repartitioned"], next(rounds)):
-                    full.repartitions_joins = kind == "repartitioned"
-                    seconds[kind] = full.run_pass(who, jvms, EXACTLY_ONCE)["cpu_seconds"]
-                return {"streams.edition_join.per_cpu": load.input_records / seconds["repartitioned"],
-                        "streams.edition_join.share": seconds["direct"] / seconds["repartitioned"]}
-
-            self.measure([OURS], both_passes)
+            full.has_watermarks = True
+            self.measure([OURS], lambda who: {
+                "streams.loaded_join.per_cpu": load.input_records / full.run_pass(who, jvms, EXACTLY_ONCE)["cpu_seconds"]})
 
     def measure_delay(self, row: str, has_watermarks: bool) -> None:
         def run_pass(_: str) -> dict[str, float]:
@@ -222,9 +214,9 @@ class StreamsBench(Figures):
         if self.wanted("streams.ordered.per_cpu", "streams.ordered.share"):
             with self.attempt("streams.ordered"):
                 self.measure_ordered_rate(ORDERED.divided(20 if self.options.quick else 1))
-        if self.wanted("streams.edition_join.per_cpu", "streams.edition_join.share"):
-            with self.attempt("streams.edition_join"):
-                self.measure_edition_join(EDITION_JOIN.divided(20 if self.options.quick else 1))
+        if self.wanted("streams.loaded_join.per_cpu"):
+            with self.attempt("streams.loaded_join"):
+                self.measure_loaded_join(LOADED_JOIN.divided(20 if self.options.quick else 1))
         for row, has_watermarks in (("streams.ordered.delay", True), ("streams.unordered.delay", False)):
             if self.wanted(row):
                 with self.attempt(row):

@@ -21,6 +21,7 @@ ROW_BYTES = 1000
 CHANGED_DIVISOR = 50
 INPUT, OUTPUT = "failover-input", "failover-output"
 PROPERTIES = {"application.id": "failover", "replication.factor": 1, "num.standby.replicas": 1, "commit.interval.ms": 1000,
+              "processing.guarantee": "at_least_once",
               "session.timeout.ms": 6000, "heartbeat.interval.ms": 500}
 WAIT_SECONDS = 120
 # Instances update their standbys' lag once a second.

@@ -24,7 +24,8 @@ JAVA_SOURCES = sorted(SOURCES.rglob("*.java"))
 JAVA = install.PEERS / "streams-bench"
 CLASS_PATH = f"{JAVA}/classes:{JAVA}/lib/*"
 # For both sides. The short waits keep idle time out of `close`, which is part of a pass.
-PROPERTIES = {"replication.factor": 1, "commit.interval.ms": 30_000, "num.stream.threads": 1, "poll.ms": 10,
+PROPERTIES = {"processing.guarantee": "at_least_once", "replication.factor": 1, "commit.interval.ms": 30_000,
+              "num.stream.threads": 1, "poll.ms": 10,
               "consumer.fetch.max.wait.ms": 10, "producer.batch.size": 131_072, "producer.linger.ms": 100}
 
 Jvms = Mapping[str, machine.Resident]
@@ -78,7 +79,6 @@ class Input:
     caches_ours = False
     measures_pauses = False
     has_watermarks = False
-    repartitions_joins = False
     # Subclasses set these: the records that a pass waits for, the memory that it fills, and its own properties.
     records: int
     partial_results = 0
@@ -134,7 +134,7 @@ class Input:
                        "records": self.records, "properties": file, "partial_results": self.partial_results}
             if who == OURS:
                 done = bench_streams("pass", **options, pauses=int(self.measures_pauses),
-                                     watermarks=int(self.has_watermarks), repartition_joins=int(self.repartitions_joins))
+                                     watermarks=int(self.has_watermarks))
             else:
                 done = jvms[who].ask(*options.values(), timeout=PASS_SECONDS)
             self.check_output(who, output)

@@ -45,7 +45,7 @@ std::int64_t number_in(std::string_view bytes) {
 
 void run_instance(const arguments& given) {
   const values payloads(static_cast<std::size_t>(given.number("row-bytes", 1000)));
-  streams::builder flow;
+  streams::builder flow({.watermarks = false});
   flow.stream<std::int64_t, std::int64_t>(given.text("input"))
       .group_by_key()
       .aggregate(counted_row(),

@@ -35,16 +35,12 @@ ms::stream<std::string, std::string> keep_last_values(const ms::stream<std::stri
 }
 
 /// Its table is loaded before the first record, so its pass is timed from the application's start.
-bool is_edition_join(const arguments& given) {
-  return given.text("topology") == "edition_join";
+bool is_loaded_join(const arguments& given) {
+  return given.text("topology") == "loaded_join";
 }
 
 ms::builder make_builder(const arguments& given) {
   return ms::builder({.watermarks = given.number("watermarks", 0) != 0});
-}
-
-ms::builder make_edition_builder(const arguments& given) {
-  return ms::builder({.edition = 2027, .repartition_joins = given.number("repartition-joins", 0) != 0});
 }
 
 ms::application start_application(const ms::builder& flow, const arguments& given) {
@@ -85,15 +81,17 @@ void describe(ms::builder& flow, const arguments& given, progress& so_far) {
     in.group_by_key().count().to_stream().map_values([](std::int64_t n) { return std::to_string(n); }).to(out);
   } else if (topology == "window") {
     in.group_by_key()
-        .windowed(ms::tumbling(milliseconds(window_ms)))
+        .windowed(ms::tumbling(milliseconds(window_ms)).grace(std::chrono::seconds(0)))
         .count()
         .to_stream()
         .map([](const ms::windowed<std::string>& key, std::int64_t n) { return std::pair(key.key, std::to_string(n)); })
         .to(out);
-  } else if (topology == "stream_table" || is_edition_join(given)) {
+  } else if (topology == "stream_table" || is_loaded_join(given)) {
     in.join(flow.table<std::string, std::string>(given.text("second")), concatenate).to(out);
   } else if (topology == "stream_stream") {
-    in.join(counted(given.text("second")), concatenate, ms::within(milliseconds(join_ms))).to(out);
+    in.join(counted(given.text("second")), concatenate,
+            ms::within(milliseconds(join_ms)).grace(std::chrono::seconds(0)))
+        .to(out);
   } else if (topology == "last_value") {
     keep_last_values(in).peek([&so_far](const std::string&) { so_far.count_partial_result(); }).to(out);
   } else if (topology == "restore") {
@@ -114,12 +112,12 @@ void run_pass(const arguments& given) {
   so_far.input_records = given.number("records", 0);
   so_far.partial_results = given.number("partial-results", 0);
   so_far.measures_pauses = given.number("pauses", 0) != 0;
-  ms::builder flow = is_edition_join(given) ? make_edition_builder(given) : make_builder(given);
+  ms::builder flow = make_builder(given);
   (nexmark::is_query(given.text("topology")) ? nexmark::describe_query : describe)(flow, given, so_far);
   const usage at_start = usage::now();
   ms::application app = start_application(flow, given);
   await_and_close(app, so_far);
-  const usage used = usage::now() - (is_edition_join(given) ? at_start : so_far.at_first);
+  const usage used = usage::now() - (is_loaded_join(given) ? at_start : so_far.at_first);
   std::printf(R"({"seconds": %f, "cpu_seconds": %f, "peak_rss_mb": %f, "first_ms": %f, "longest_pause_ms": %f})"
               "\n",
               used.wall_seconds, used.cpu_seconds, peak_rss_mb(), (so_far.at_first - at_start).wall_seconds * 1000,

@@ -121,7 +121,7 @@ void write_expected_output(const workload& load, const record_sink& sink) {
     write_counts(load, in, load.topology == "window", sink);
   } else if (load.topology == "stream_table") {
     for (std::size_t i = 1; i < load.records; ++i) sink(in.key(i), join(i), in.time_ms(i));
-  } else if (load.topology == "edition_join") {
+  } else if (load.topology == "loaded_join") {
     for (std::size_t i = 0; i < load.records; ++i) sink(in.key(i), join(i), in.time_ms(i));
   } else if (load.topology == "stream_stream") {
     for (std::size_t i = 0; i < load.records; ++i) sink(in.key(i), join(i), in.partner_time_ms(i));

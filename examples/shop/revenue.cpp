@@ -72,8 +72,8 @@ std::pair<std::string, nlohmann::json> report_row(const ms::windowed<std::string
 }  // namespace
 
 ms::builder revenue_per_minute() {
-  ms::builder flow({.edition = 2027});
-  // The last sales wait this long after the shop has closed, in case earlier ones are still on their way.
+  ms::builder flow;
+  // The connectors read files, so an earlier sale may still be on its way this long after a later one.
   flow.use_watermarks(2s);
   const auto orders = flow.stream<std::string, order>("shop-orders", timed_by("placed_ms"));
   const auto payments = flow.stream<std::string, payment>("shop-payments", timed_by("paid_ms"));

@@ -40,7 +40,7 @@ moldau::result<void> run(std::span<char*> arguments) {
     return moldau::fail(moldau::errc::invalid_argument, "application.server=HOST:PORT is needed");
   }
 
-  ms::builder flow({.edition = 2027});
+  ms::builder flow;
   static_cast<void>(flow.stream<std::string, std::string>("lines")
                         .flat_map_values(words_of)
                         .group_by([](const std::string& word) { return word; })

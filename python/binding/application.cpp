@@ -49,6 +49,7 @@ void start_application(const instance_ptr& instance, const python_topology& flow
   if (policies.at(0)) options.on_read_error = *policies[0];
   if (policies.at(1)) options.on_processing_error = *policies[1];
   if (policies.at(2)) options.on_write_error = *policies[2];
+  if (policies.at(3)) options.on_bad_record = *policies[3];
   const std::shared_ptr<event_queue> events = instance->events;
   options.client.log = [events, severity_min](client::log_severity severity, std::string_view line) {
     const auto level = static_cast<std::int64_t>(severity);

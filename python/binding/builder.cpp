@@ -2,10 +2,12 @@
 
 #include <algorithm>
 #include <mutex>
+#include <utility>
 
 #include "moldau/streams/builder.hpp"
 #include "moldau/streams/table_joins.hpp"
 #include "streams/rows/row_sources.hpp"
+#include "streams/topology/start_conditions.hpp"
 #include "streams/topology/time_order.hpp"
 #include "streams/topology/topology_parts.hpp"
 
@@ -92,6 +94,24 @@ class python_hooks final : public streams::interpreter_hooks {
     return {};
   }
 
+  [[nodiscard]] bool has_count_outputs() const override { return has_count_outputs_; }
+  [[nodiscard]] bool writes_counts_as_json() const override { return *has_json_counts_; }
+  result<void> choose_count_form(bool is_json) override {
+    const std::lock_guard held(mutex_);
+    if (std::exchange(is_count_form_fixed_, true) && is_json != *has_json_counts_) {
+      return fail(errc::invalid_argument,
+                  "the application writes its counts in another format than another one of its Builder: give it a "
+                  "Builder of its own, or pass value= to the step that writes them");
+    }
+    *has_json_counts_ = is_json;
+    return {};
+  }
+  /// Returns the switch for a new codec of counts.
+  [[nodiscard]] std::shared_ptr<const std::atomic<bool>> add_count_output() {
+    has_count_outputs_ = true;
+    return has_json_counts_;
+  }
+
   /// The key codecs are shared by all applications of the topology, so the first choice is final.
   void fix_key_form(bool is_canonical) {
     *is_canonical_ = is_canonical;
@@ -108,33 +128,27 @@ class python_hooks final : public streams::interpreter_hooks {
   std::atomic<bool> has_ambiguous_keys_ = false;
   std::shared_ptr<std::atomic<bool>> is_canonical_ = std::make_shared<std::atomic<bool>>(true);
   bool is_fixed_ = false;
+  std::atomic<bool> has_count_outputs_ = false;
+  std::shared_ptr<std::atomic<bool>> has_json_counts_ = std::make_shared<std::atomic<bool>>(true);
+  bool is_count_form_fixed_ = false;
 };
 
-python_topology make_topology(bool has_canonical_keys, std::int64_t edition, std::optional<bool> watermarks,
-                              std::optional<bool> load_tables_first, std::optional<bool> require_grace,
-                              std::optional<bool> require_repartition, std::optional<bool> refuse_future_times,
-                              std::optional<bool> repartition_joins, std::optional<bool> derive_names,
-                              std::optional<bool> order_table_updates, std::optional<bool> keep_written_order,
-                              std::optional<bool> probe_aggregators, std::optional<bool> refuse_stale_stores,
-                              std::optional<bool> check_processor_keys) {
+python_topology make_topology(bool has_canonical_keys, std::int64_t edition, bool watermarks,
+                              bool refuse_future_times) {
   python_topology out{std::make_shared<streams::topology>(), std::make_shared<std::atomic<bool>>(false)};
   const auto hooks = std::make_shared<python_hooks>();
   if (!has_canonical_keys) hooks->fix_key_form(false);
   out.graph->parts().interpreter = hooks;
-  streams::choose_defaults(*out.graph, {.edition = static_cast<int>(std::clamp<std::int64_t>(edition, -1, INT32_MAX)),
-                                        .watermarks = watermarks,
-                                        .load_tables_first = load_tables_first,
-                                        .require_grace = require_grace,
-                                        .require_repartition = require_repartition,
-                                        .refuse_future_times = refuse_future_times,
-                                        .repartition_joins = repartition_joins,
-                                        .derive_names = derive_names,
-                                        .order_table_updates = order_table_updates,
-                                        .keep_written_order = keep_written_order,
-                                        .probe_aggregators = probe_aggregators,
-                                        .refuse_stale_stores = refuse_stale_stores,
-                                        .check_processor_keys = check_processor_keys});
+  streams::apply_options(*out.graph, {.edition = static_cast<int>(std::clamp<std::int64_t>(edition, -1, INT32_MAX)),
+                                      .watermarks = watermarks,
+                                      .refuse_future_times = refuse_future_times});
   return out;
+}
+
+/// For a topic of counts.
+codec_ptr make_count_codec(const python_topology& in) {
+  auto& hooks = static_cast<python_hooks&>(*in.graph->parts().interpreter);
+  return std::make_shared<codec>(codec_options{.kind = codec_kind::json, .writes_json = hooks.add_count_output()});
 }
 
 codec_ptr make_key_codec(const python_topology& in, const codec_ptr& like, const std::optional<object>& canonical_key,
@@ -148,7 +162,8 @@ codec_ptr make_key_codec(const python_topology& in, const codec_ptr& like, const
 
 object topology_warnings(const python_topology& in) {
   object out = make_list();
-  for (const std::string& warning : in.graph->parts().warnings) append(out, make_message(warning));
+  for (const std::string& warning : streams::list_driver_warnings(in.graph->parts()))
+    append(out, make_message(warning));
   return out;
 }
 
@@ -168,8 +183,9 @@ void name_aggregate(const streams::table_position& of, std::int64_t aggregate, c
   }
   // Only the intermediate results of a built-in aggregate depend on order.
   const auto node = of.at.in->parts().nodes.find(of.at.node);
-  if (node == of.at.in->parts().nodes.end() || !node->second.windows) return;
-  if (node->second.windows->emits_on_close) streams::set_aggregate_order(*of.at.in, of.at.node, false);
+  if (node == of.at.in->parts().nodes.end() || !node->second.aggregates_in_order) return;
+  node->second.is_commutative = !node->second.windows || !node->second.windows->emits_on_close;
+  streams::set_aggregate_order(*of.at.in, of.at.node, false);
 }
 
 /// See `store_contents::steps`.
@@ -218,8 +234,8 @@ void optimize_topology(const python_topology& in) {
   in.graph->optimize();
 }
 
-void use_watermarks(const python_topology& in, std::int64_t idle_ms) {
-  in.graph->use_watermarks(std::chrono::milliseconds(idle_ms));
+void use_watermarks(const python_topology& in, std::optional<std::int64_t> idle_ms) {
+  in.graph->use_watermarks(idle_ms.transform([](std::int64_t ms) { return std::chrono::milliseconds(ms); }));
 }
 
 void close_by_wall_clock(const python_topology& in, std::int64_t delay_ms) {
@@ -385,6 +401,7 @@ streams::error_policy argument<streams::error_policy>::from(const object& given)
 void bind_builder(module_functions& to) {
   to.add<make_topology>("topology");
   to.add<make_key_codec>("key_codec");
+  to.add<make_count_codec>("count_codec");
   to.add<topology_warnings>("warnings");
   to.add<add_topology_warning>("warn");
   to.add<name_aggregate>("name_aggregate");

@@ -127,11 +127,11 @@ codec_ptr make_text_codec(const object& to_text) {
   return std::make_shared<codec>(codec_options{.kind = codec_kind::text, .to_text = to_text});
 }
 
-codec_ptr make_row_codec(const codec_ptr& plain, std::int64_t part, bool needs_key,
+codec_ptr make_row_codec(const codec_ptr& plain, std::int64_t part, bool is_of_table,
                          const std::optional<object>& read_avro) {
   codec_options options = plain->options();
   options.plain_rows = plain;
-  options.rows = {.part = static_cast<streams::row_part>(part), .needs_key = needs_key};
+  options.rows = {.part = static_cast<streams::row_part>(part), .is_of_table = is_of_table};
   if (read_avro) {
     options.rows.registry = [read = std::make_shared<object>(*read_avro)](bytes_view data) -> result<std::string> {
       const with_gil held;
@@ -257,6 +257,8 @@ std::unique_ptr<streams::any_value> codec::make_value() const {
 
 result<void> codec::write(const void* value, std::vector<std::byte>& out) const {
   const auto add = [&](std::string_view text) { out.insert(out.end(), as_bytes(text).begin(), as_bytes(text).end()); };
+  if (options_.writes_json && !options_.writes_json->load(std::memory_order_relaxed))
+    return plain(codec_kind::int64).write(value, out);
   const datum& from = datum_at(value);
   try {
     if (can_copy(from)) {
@@ -302,7 +304,8 @@ void codec::read(std::string_view bytes, datum& into) const {
   }
   if (is_json() && !python::is_json(bytes)) {
     if (bytes.starts_with('\0')) {
-      refuse_value("it isn't JSON: it begins with a zero byte, so it may need the serde Avro, or INT64 for a count");
+      refuse_value(
+          "it isn't JSON: it begins with a zero byte, so it may need the serde Avro, or INT64 for a binary number");
     }
     const auto parsed = values::parse_json(bytes);
     refuse_value("it isn't JSON: " +

@@ -103,6 +103,8 @@ struct codec_options {
   /// Of keys, with `reencodes`: returns the one object of `kind` that stands for all keys that equal its argument. It
   /// replaces `before_write`.
   object canonical_key = {};
+  /// Of a count's JSON: while this is false, the count is written as `codec_kind::int64`.
+  std::shared_ptr<const std::atomic<bool>> writes_json = {};
   /// As `interpreter_hooks::key_schema_of`.
   std::uint32_t key_schema = 0;
   /// As `interpreter_hooks::identity_of_key`: a function from bytes to text.

@@ -1,5 +1,5 @@
 #include "python/binding/bind.hpp"
-#include "streams/runtime/task/failures.hpp"
+#include "streams/operators/exceptions.hpp"
 
 namespace moldau::python {
 namespace {

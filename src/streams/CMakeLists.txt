@@ -4,6 +4,7 @@ file(GLOB parts CONFIGURE_DEPENDS topology/*.cpp operators/*.cpp state/*.cpp que
 moldau_library(streams DEPS client config wire rt SOURCES ${parts} SYSTEM PkgConfig::rocksdb TEST_DEPS client_factory
                COLD topology/ query/ runtime/
                HOT runtime/restore/global_state runtime/restore/restorer runtime/task/change_format
-                   runtime/task/live_task runtime/task/task runtime/thread/sender runtime/thread/session_guard
-                   runtime/thread/stream_thread runtime/time/input_order runtime/time/ordered_node)
+                   runtime/task/ordered_node runtime/task/task runtime/live/input_order runtime/live/live_task
+                   runtime/live/sender runtime/live/task_queue runtime/live/transaction_journal
+                   runtime/thread/session_guard runtime/thread/stream_thread)
 add_subdirectory(rows)

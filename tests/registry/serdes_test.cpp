@@ -82,7 +82,7 @@ void add_sale(sale& sum, const sale& each) {
 
 /// Writes the input's values to a repartition topic, a store, the buffers of a join, and two outputs.
 streams::builder use_everywhere(const avro_serde<sale>& sales) {
-  streams::builder flow;
+  streams::builder flow({.watermarks = false});
   const auto in = flow.stream<text, sale>("sales", texts, sales);
   in.to("copy");
   in.group_by([](const sale& each) { return each.shop; })
@@ -153,7 +153,7 @@ TEST(RegistrySerdes, WorkAsKeysOfWindowsAndWithTombstones) {
   const auto registry = mock_registry();
   const auto shops = must(avro_serde<shop>::make(registry));
   const auto sales = must(avro_serde<sale>::make(registry));
-  streams::builder flow;
+  streams::builder flow({.watermarks = false});
   const auto in = flow.stream<shop, sale>("sales", shops, sales);
   in.to_table().filter([](const sale& each) { return each.cents > 0; }).to_stream().to("last");
   const auto grouped = in.group_by_key();
@@ -180,7 +180,7 @@ TEST(RegistrySerdes, WorkAsKeysOfWindowsAndWithTombstones) {
 }
 
 TEST(RegistrySerdes, AMissingSerdeIsAMistakeOfTheTopology) {
-  streams::builder flow;
+  streams::builder flow({.watermarks = false});
   const auto in = flow.stream<text, text>("in").map([](const text&) { return std::pair(shop{}, tea); });
   in.to("out");
   in.repartition().to_table().suppress(streams::until_time_limit(1s)).to_stream().to("rows");

@@ -39,7 +39,7 @@ void count_record(std::string& latest, const std::string& description) {
 int main(int argc, char** argv) {
   if (argc != 4) return 2;
   const std::int64_t buckets = std::stoll(argv[3]);
-  ms::builder flow;
+  ms::builder flow({.watermarks = false});
   flow.stream<std::string, std::string>("records")
       .process_values<describe_record>()
       .group_by([buckets](const std::string& description) { return bucket_of(description, buckets); })

@@ -40,7 +40,7 @@ int main(int argc, char** argv) {
   namespace ms = moldau::streams;
   using std::chrono_literals::operator""min;
   if (argc != 6) return 2;
-  ms::builder flow;
+  ms::builder flow({.watermarks = false});
   flow.stream<std::string, std::string>("numbers")
       .group_by([](const std::string& line) { return line.substr(0, line.find(' ')); })
       // What is read again after a kill is late, and must count all the same.
@@ -60,5 +60,6 @@ int main(int argc, char** argv) {
                                      .bootstrap_servers = {argv[1]},
                                      .threads = static_cast<std::size_t>(std::atoi(argv[5])),
                                      .state_dir = argv[3],
+                                     .guarantee = ms::guarantee::at_least_once,
                                      .commit_interval_ms = std::atoi(argv[4])});
 }

@@ -142,6 +142,7 @@ nav:
       - reference/client.md
       - reference/streams.md
       - reference/streams-behaviour.md
+      - reference/streams-operation.md
       - reference/streams-python.md
       - reference/schema-registry.md
       - Connect worker: reference/connect-worker.md

@@ -71,7 +71,7 @@ template <typename V>
 by_id<V> highest_of_windows(const ms::stream<id_in_window, V>& partial, milliseconds advance, progress& so_far) {
   return partial.template process<key_by_window<V>>()
       .group_by_key()
-      .windowed(ms::tumbling(advance))
+      .windowed(ms::tumbling(advance).grace(std::chrono::seconds(0)))
       .emit_on_close()
       .aggregate(std::vector<V>(),
                  [&so_far](std::vector<V>& highest, const V& next) {
@@ -103,13 +103,13 @@ by_id<local_item> find_local_items(const by_id<auction>& auctions, const by_id<p
           [](std::int64_t id, const local_item& seller) {
             return local_item{seller.name, seller.city, seller.state, id};
           },
-          ms::within(std::chrono::minutes(10)));
+          ms::within(std::chrono::minutes(10)).grace(std::chrono::seconds(0)));
 }
 
 /// Query 5: the auctions with the most bids in each hopping window.
 by_id<bid_count> find_hot_items(const by_id<bid>& bids, progress& so_far) {
   const auto counts = bids.group_by_key()
-                          .windowed(ms::hopping(window_size, window_advance))
+                          .windowed(ms::hopping(window_size, window_advance).grace(std::chrono::seconds(0)))
                           .emit_on_close()
                           .count()
                           .to_stream()
@@ -120,7 +120,7 @@ by_id<bid_count> find_hot_items(const by_id<bid>& bids, progress& so_far) {
 /// Query 7: the highest bids of each tumbling window. Only each auction's highest go through the repartition topic.
 by_id<bid> find_highest_bids(const by_id<bid>& bids, progress& so_far) {
   const auto of_auctions = bids.group_by_key()
-                               .windowed(ms::tumbling(window_size))
+                               .windowed(ms::tumbling(window_size).grace(std::chrono::seconds(0)))
                                .emit_on_close()
                                .aggregate(std::vector<bid>(), [](std::vector<bid>& highest,
                                                                  const bid& next) { add_if_highest(highest, next); })
@@ -142,7 +142,7 @@ by_id<new_seller> find_new_sellers(const by_id<auction>& auctions, const by_id<p
   return auctions.map_values([](const auction&) { return activity{"", 1}; })
       .merge(persons.map_values([](const person& each) { return activity{each.name, 0}; }))
       .group_by_key()
-      .windowed(ms::tumbling(window_size))
+      .windowed(ms::tumbling(window_size).grace(std::chrono::seconds(0)))
       .emit_on_close()
       .reduce([](const activity& sum, const activity& next) {
         return activity{sum.name.empty() ? next.name : sum.name, sum.auctions + next.auctions};

@@ -42,10 +42,7 @@ enum class guarantee : std::uint8_t {
   exactly_once,   ///< Results, changelogs and offsets are committed in one transaction: `exactly_once_v2`.
 };
 
-/// Empty leaves the choice to the builder's edition.
-using guarantee_setting = std::optional<guarantee>;
-
-/// For `commit_interval_ms`: 30000, or 100 with `guarantee::exactly_once`.
+/// For `commit_interval_ms`: 100, or 30000 with `guarantee::at_least_once`.
 inline constexpr std::int64_t default_commit_interval = std::numeric_limits<std::int64_t>::min();
 
 /// The settings of an `application`.
@@ -74,12 +71,11 @@ struct application_options {
   /// latest result, at each commit or when the cache is full. With 0 they forward every update. Default: 0.
   /// `statestore.cache.max.bytes`
   std::size_t record_cache_bytes = 0;
-  /// At least once, or exactly once (`exactly_once_v2`); then the results' readers need
-  /// `isolation.level=read_committed`. Edition 2027 makes exactly-once the default. Default: at_least_once.
-  /// `processing.guarantee`
-  guarantee_setting guarantee = {};
-  /// How often results are committed, in ms: the most that is processed again after a crash. Default: 30000; with
-  /// `exactly_once` 100, and at most the producer's `transaction.timeout.ms` (10000). `commit.interval.ms`
+  /// Exactly once (`exactly_once_v2`), or at least once. The readers of the results need
+  /// `isolation.level=read_committed`. Default: exactly_once. `processing.guarantee`
+  streams::guarantee guarantee = streams::guarantee::exactly_once;
+  /// How often results are committed, in ms. It is shortened to half of the producer's `transaction.timeout.ms`
+  /// (10000). Default: 100; with `at_least_once` 30000. `commit.interval.ms`
   std::int64_t commit_interval_ms = default_commit_interval;
   /// Where to begin without a committed offset. Default: earliest. `auto.offset.reset`
   client::offset_reset offset_reset = client::offset_reset::earliest;
@@ -106,15 +102,20 @@ struct application_options {
   /// from its last commit. Default: 300000. `task.timeout.ms`
   std::int64_t task_timeout_ms = 300'000;
 
-  /// What becomes of a record that can't be read. Default: fail. `deserialization.exception.handler`
+  /// What becomes of a record that can't be read, processed or written: fail, skip or dead_letter. Default: fail.
+  /// `bad.record.policy` (not in Kafka)
+  error_policy on_bad_record = {};
+  /// The same only for a record that can't be read. Default: as `on_bad_record`. `deserialization.exception.handler`
   error_policy on_read_error = {};
-  /// What becomes of a record for which a function throws. Default: fail. `processing.exception.handler`
+  /// The same only for a record for which a function throws. Default: as `on_bad_record`.
+  /// `processing.exception.handler`
   error_policy on_processing_error = {};
-  /// What becomes of a result that can't be written. After a timeout it is retried, by starting over at the last
-  /// commit. With `exactly_once`, a result that the brokers refuse always stops the application. Default: fail.
-  /// `production.exception.handler`
+  /// The same only for a result that can't be written. After a timeout it is retried, by starting over at the last
+  /// commit. With `exactly_once`, a result that the brokers refuse always stops the application. Default: as
+  /// `on_bad_record`. `production.exception.handler`
   error_policy on_write_error = {};
-  /// Takes records for which the answer is `dead_letter`. It isn't created. `errors.dead.letter.queue.topic.name`
+  /// Takes records for which the answer is `dead_letter`. A topic that you name must exist. Default: if a policy is
+  /// `dead_letter`, the application creates `dlq.APPLICATION_ID`. `errors.dead.letter.queue.topic.name`
   std::string dead_letter_topic = {};
 
   /// Hears how far stores are restored: at the beginning, while it goes on and at the end. Runs on a thread of the
@@ -170,9 +171,8 @@ inline constexpr std::chrono::seconds default_close_timeout{25};
 ///                                              .bootstrap_servers = {"localhost:9092"}}).value();
 ///     app.wait();
 ///
-/// Without an edition, records are processed at least once: results are written first, and then their input's offsets
-/// are committed. With `guarantee::exactly_once` both happen in one transaction. After a crash the stores stand at a
-/// commit, and only later changes are restored.
+/// Each record counts once: its results and its offset are committed in one transaction. After a crash the stores stand
+/// at a commit, and only later changes are restored.
 class application {
  public:
   /// Returns when the topics have been checked and the application's own have been made.

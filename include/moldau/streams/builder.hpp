@@ -31,53 +31,26 @@ struct source_options {
   std::string step = {};
 };
 
-/// The defaults of a program: `ms::builder flow({.edition = 2027})`. A setting that has a value wins over the edition.
+/// The settings of a program. All may be left out.
 struct builder_options {
-  /// 2027 turns on the settings below, and makes exactly-once the default of `application_options::guarantee`.
-  /// Default: 0, for the defaults of Kafka Streams.
+  /// 2027 is accepted, and changes nothing.
   int edition = 0;
-  /// As `builder::use_watermarks`.
-  std::optional<bool> watermarks = {};
-  /// Gives `load_first` to each table that a stream is joined with, unless the table has versions or `timestamp_of`.
-  std::optional<bool> load_tables_first = {};
-  /// The application refuses to start unless `grace` was called for all windows, also for those of joins.
-  std::optional<bool> require_grace = {};
-  /// The application stops, instead of warning, if a key's records may miss its rows: in a processor's store after a
-  /// change of the key, and in a join of topics with different partitioners.
-  std::optional<bool> require_repartition = {};
-  /// It is a read error if `timestamp_of` returns a time more than an hour ahead of the machine's clock.
-  std::optional<bool> refuse_future_times = {};
-  /// With watermarks, joins and cogroups read their topics through repartition topics. So those topics may have any
-  /// partitioners and any numbers of partitions.
-  std::optional<bool> repartition_joins = {};
-  /// The stores and internal topics of joins, `to_table` and `suppress` are named after the names that you have given
-  /// to them or to their tables, instead of their positions. So they stay when you add an earlier step.
-  std::optional<bool> derive_names = {};
-  /// With watermarks, joins and aggregates of tables send their updates in the order of time, and so does
-  /// `repartition()` before `to`. That costs a store and a delay.
-  std::optional<bool> order_table_updates = {};
-  /// Records with equal times in different inputs are processed in the order in which they were written.
-  std::optional<bool> keep_written_order = {};
-  /// An aggregate reports records that are out of order only if their order matters to its function. To find that out,
-  /// it calls the function a few more times, on copies.
-  std::optional<bool> probe_aggregators = {};
-  /// The application refuses to start, instead of warning, if a changed program would give a store wrong rows: after a
-  /// table's topic was replaced, and in Python after a change of the steps before a table's store.
-  std::optional<bool> refuse_stale_stores = {};
-  /// The application warns if a processor's store has the same keys in two tasks.
-  std::optional<bool> check_processor_keys = {};
+  /// Every step that depends on order sees its records in the order of their time, so a backlog gives the results of
+  /// live traffic. With false, each task goes by the highest timestamp that it has read, as in Kafka Streams: no step
+  /// waits, no table is loaded first unless `load_first` names it, and joined topics need the same partitions and
+  /// partitioner. Default: true.
+  bool watermarks = true;
+  /// It is a read error if `timestamp_of` returns a time more than an hour ahead of the machine's clock. Default: true.
+  bool refuse_future_times = true;
 };
 
 /// For the constructor of `builder`. An unknown edition is a mistake of the topology.
-MOLDAU_API void choose_defaults(topology& in, const builder_options& options);
-
-/// For `builder::use_watermarks`.
-inline constexpr std::chrono::seconds default_idle_time{10};
+MOLDAU_API void apply_options(topology& in, const builder_options& options);
 
 /// Begins the description of what an application does: Kafka's StreamsBuilder.
 ///
 ///     namespace ms = moldau::streams;
-///     ms::builder flow({.edition = 2027});
+///     ms::builder flow;
 ///     flow.stream<std::string, std::string>("lines")
 ///         .flat_map_values(split_words)
 ///         .group_by([](const std::string& word) { return word; })
@@ -89,7 +62,7 @@ inline constexpr std::chrono::seconds default_idle_time{10};
 class builder {
  public:
   builder() : in_(std::make_shared<topology>()) {}
-  explicit builder(const builder_options& options) : builder() { choose_defaults(*in_, options); }
+  explicit builder(const builder_options& options) : builder() { apply_options(*in_, options); }
 
   /// Reads a topic, or several as one stream.
   template <typename K, typename V>
@@ -163,7 +136,7 @@ class builder {
   void add_store(store_spec what) { in_->add_store(std::move(what)); }
 
   /// As `topology::use_watermarks`.
-  void use_watermarks(std::chrono::milliseconds idle = default_idle_time) { in_->use_watermarks(idle); }
+  void use_watermarks(std::optional<std::chrono::milliseconds> idle = {}) { in_->use_watermarks(idle); }
   /// As `topology::close_windows_by_wall_clock`.
   void close_windows_by_wall_clock(std::chrono::milliseconds delay) { in_->close_windows_by_wall_clock(delay); }
   /// As `topology::send_late_records_to`.

@@ -43,7 +43,7 @@ using error_handler = std::function<on_error(const failed_record&)>;
 /// What to do with records that fail: always the same, or what a function says. The function runs on the
 /// application's threads, on several at once. If it throws, the application stops.
 ///
-///     .on_processing_error = ms::on_error::skip
+///     .on_bad_record = ms::on_error::skip
 ///     .on_read_error = [](const ms::failed_record& r) { log(r.why.message); return ms::on_error::dead_letter; }
 class error_policy {
  public:
@@ -53,12 +53,16 @@ class error_policy {
     requires std::is_invocable_r_v<on_error, F&, const failed_record&>
   error_policy(F decide) : decide_(std::move(decide)) {}  // NOLINT(google-explicit-constructor)
 
-  [[nodiscard]] on_error operator()(const failed_record& record) const { return decide_ ? decide_(record) : always_; }
+  [[nodiscard]] on_error operator()(const failed_record& record) const { return decide_ ? decide_(record) : *fixed(); }
   /// The decision for every record; nothing if a function decides.
-  [[nodiscard]] std::optional<on_error> fixed() const { return decide_ ? std::nullopt : std::optional(always_); }
+  [[nodiscard]] std::optional<on_error> fixed() const {
+    return decide_ ? std::nullopt : std::optional(always_.value_or(on_error::fail));
+  }
+  /// False for a policy that was left at its default, which fails.
+  [[nodiscard]] bool is_set() const { return always_ || decide_; }
 
  private:
-  on_error always_ = on_error::fail;
+  std::optional<on_error> always_;
   error_handler decide_;
 };
 

@@ -7,7 +7,8 @@
 
 namespace moldau::streams {
 
-/// The `grace_ms` of windows before a call of `grace`. It counts as 0, unless `builder_options::require_grace` is set.
+/// The `grace_ms` of windows before a call of `grace`. A new application refuses to start with it. In a window that the
+/// application already has, it counts as 0.
 inline constexpr std::int64_t unstated_grace = std::numeric_limits<std::int64_t>::min();
 
 /// Which records of two streams belong together: those of one key whose times are close. Made by `within`.

@@ -12,7 +12,8 @@
 namespace moldau::streams {
 
 /// Makes each task read this topic up to its end before the task's other inputs, whatever the timestamps say. Later
-/// updates go first too. Use it for a table whose times mean nothing to the stream, such as a database's snapshot.
+/// updates go first too. With watermarks, a table that a stream is joined with is loaded first anyway, unless it has
+/// versions or `timestamp_of`.
 /// A backlog of the stream is still joined with the rows of its own time, which the table keeps in a second store.
 ///
 ///     orders.join(flow.table<std::string, product>("products"), add_name).to("named");

@@ -62,6 +62,9 @@ struct internal_topic {
   std::string partitioned_like = {};
 };
 
+/// For `topology::use_watermarks`.
+inline constexpr std::chrono::seconds default_idle_time{10};
+
 struct topology_parts;
 
 /// The graph of nodes that an application runs: Kafka's Topology. `builder` makes one from typed steps; nodes of one's
@@ -94,12 +97,14 @@ class topology {
   /// `topology.optimization=all`
   MOLDAU_API void optimize();
 
-  /// Every step that depends on order sees its records in the order of their time: windows, processors, `to_table` and
-  /// joins. Otherwise the fastest task of a backlog sets the time, and the others' records are late. A step waits for
-  /// the slowest of its inputs, but not for a partition that has been read to its end and has had no record for `idle`.
-  MOLDAU_API void use_watermarks(std::chrono::milliseconds idle);
-  /// With watermarks: while all inputs of an operator are idle, its windows close as if a record had come that is
-  /// `delay` older than the wall clock.
+  /// Sets how long a step that depends on order waits for a quiet partition: until it has been read to its end, and has
+  /// had no record for `idle`. Use it if producers may be that late, or if you replay old data with pauses.
+  ///
+  /// Without `idle`, a record waits about as long as it took to arrive: a fraction of a second in live traffic, and
+  /// `default_idle_time` at most.
+  MOLDAU_API void use_watermarks(std::optional<std::chrono::milliseconds> idle = {});
+  /// While all inputs of an operator are quiet, its windows close as if a record had come that is `delay` older than
+  /// the wall clock. It needs watermarks.
   MOLDAU_API void close_windows_by_wall_clock(std::chrono::milliseconds delay);
   /// Records that a window has dropped as late go to this topic, as their task has read them. It isn't created.
   MOLDAU_API void send_late_records_to(std::string topic);

@@ -25,7 +25,7 @@ namespace moldau::streams {
 struct time_windows {
   std::int64_t size_ms = 0;
   std::int64_t advance_ms = 0;
-  /// How long after its end, in the stream's time, a window takes late records. Default: 0.
+  /// How long after its end, in the stream's time, a window takes late records. No default.
   std::int64_t grace_ms = unstated_grace;
 
   [[nodiscard]] constexpr time_windows grace(std::chrono::milliseconds time) const {

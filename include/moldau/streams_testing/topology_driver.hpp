@@ -54,7 +54,7 @@ struct typed_record {
 
 /// Runs a topology without any broker, in one thread and in virtual time: Kafka's TopologyTestDriver.
 ///
-///     ms::builder flow({.edition = 2027});
+///     ms::builder flow;
 ///     flow.stream<std::string, std::string>("words").group_by_key().count().to_stream().to("counts");
 ///     topology_driver driver(flow);
 ///     driver.send<std::string, std::string>("words", "moldau", "", 1'000);

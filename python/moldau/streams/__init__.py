@@ -2,9 +2,9 @@
 
     import moldau.streams as ms
 
-    flow = ms.Builder(edition=2027)
+    flow = ms.Builder()
     words = flow.stream("lines", value=ms.TEXT).flat_map_values(str.split)
-    words.group_by(str.lower).count("counts").to_stream().to("counts", value=ms.JSON)
+    words.group_by(str.lower).count("counts").to_stream().to("counts")
     ms.Application(flow, "word-count", "localhost:9092").run()
 
 `TopologyDriver` runs the same topology in a test, without a broker.

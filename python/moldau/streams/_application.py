@@ -71,7 +71,9 @@ class Application:
     `properties` takes any property of Streams and its clients by Kafka's name. The other options are short for the
     common ones. `record_cache_bytes` makes aggregates forward only each key's latest result of each commit.
 
-    An error policy is an `OnError`, or a function that takes a `FailedRecord` and returns one; the default is FAIL.
+    `on_bad_record` says what becomes of a record that can't be read, processed or written. It is an `OnError`, or a
+    function that takes a `FailedRecord` and returns one; the default is FAIL. With DEAD_LETTER and no `dead_letter_topic`,
+    the application creates `dlq.APPLICATION_ID`. The next three options replace it for one kind of error.
     `on_state_change(now, before)` and `on_restore(progress)` run on a thread of their own, shortly after the event.
     """
 
@@ -80,6 +82,7 @@ class Application:
                  state_dir: str | os.PathLike[str] | None = None, commit_interval: timedelta | None = None,
                  offset_reset: OffsetReset = None, standby_replicas: int | None = None,
                  record_cache_bytes: int | None = None, application_server: str | None = None,
+                 on_bad_record: ErrorPolicy | None = None,
                  on_read_error: ErrorPolicy | None = None, on_processing_error: ErrorPolicy | None = None,
                  on_write_error: ErrorPolicy | None = None, dead_letter_topic: str | None = None,
                  on_state_change: Callable[[str, str], object] | None = None,
@@ -103,7 +106,7 @@ class Application:
         self._id = application_id
         self._graph = flow._graph
         self._policies = [None if each is None else native_policy(each)
-                          for each in (on_read_error, on_processing_error, on_write_error)]
+                          for each in (on_read_error, on_processing_error, on_write_error, on_bad_record)]
         self._on_state_change = on_state_change
         self._on_restore = on_restore
         self._engine: Engine | None = None

@@ -124,5 +124,5 @@ class Avro(Serde):
             own._codec = _native.id_prefix_codec(own._codec)
             self._codec = _native.codec_with_members(self._codec, members, kept)
 
-    def _lossless(self, refuses_subclasses: bool) -> Serde:
+    def _lossless(self) -> Serde:
         return self._for_state

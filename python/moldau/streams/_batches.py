@@ -66,8 +66,7 @@ def _to_bytes(text: str | None) -> bytes | None:
 class Batcher(Processor):
     """Its store has INT64 keys in the order of arrival, and bytes as values: a line of JSON, then the record's value."""
 
-    def __init__(self, rule: BatchRule, store: str, formats: Formats, checks_results: bool) -> None:
-        self._checks_results = checks_results
+    def __init__(self, rule: BatchRule, store: str, formats: Formats) -> None:
         self._rule = rule
         self._store_name = store
         self._formats = formats
@@ -146,8 +145,7 @@ class Batcher(Processor):
     def _forward(self, waiting: _Waiting, result: Any) -> None:
         if isinstance(result, Failure):
             raise result.exception.with_traceback(result.traceback)
-        if self._checks_results:
-            result = check_value(result, waiting.value is not None, self._rule.function)
+        result = check_value(result, waiting.value is not None, self._rule.function)
         keys = self._formats.key
         key, codec = (waiting.key, keys._codec) if self._copies_keys else (keys.decode(waiting.key), None)
         _native.forward(self.context._handle, False, key, result, waiting.timestamp_ms, waiting.headers, codec)

@@ -6,7 +6,6 @@ from typing import Any, Literal, overload
 
 from .. import _native
 from ._graph import Formats, Function, Graph
-from ._numbers import count_as_floats
 from ._options import Store, as_store, to_ms
 from ._results import check_time
 from ._rows import ROW_KEYS, RowPart, Rows
@@ -23,10 +22,9 @@ Typed = type[V] | Rows[V]
 class Builder:
     """Describes what an application does: Kafka's StreamsBuilder. Use it on one thread at a time.
 
-    `edition=2027` turns on `watermarks` and all settings that follow it, which the manual's page on editions explains.
-    It makes exactly-once the default `guarantee` of the application, and state refuses a value that would lose its type.
-    A function's result of None is an error, and JSON's fractions pass `isinstance(number, float)`. A setting that you pass
-    wins. Without an edition, the defaults are Kafka Streams'.
+    With `watermarks`, every step that depends on order sees its records in the order of their time, so a backlog gives the
+    results of live traffic. With `refuse_future_times`, it is a read error if `timestamp_of` returns a time more than an
+    hour ahead. `edition=2027` is accepted, and changes nothing.
 
     `key` and `value` are the serdes of every topic and result that names none. Mistakes in the graph, such as a name
     that is used twice, are raised when an application or a driver starts.
@@ -36,21 +34,11 @@ class Builder:
     """
 
     def __init__(self, *, edition: int | None = None, key: SerdeLike = TEXT, value: SerdeLike = JSON,
-                 canonical_keys: bool = True, watermarks: bool | None = None, load_tables_first: bool | None = None,
-                 require_grace: bool | None = None, require_repartition: bool | None = None,
-                 refuse_future_times: bool | None = None, repartition_joins: bool | None = None,
-                 derive_names: bool | None = None, order_table_updates: bool | None = None,
-                 keep_written_order: bool | None = None, probe_aggregators: bool | None = None,
-                 refuse_stale_stores: bool | None = None, check_processor_keys: bool | None = None) -> None:
+                 canonical_keys: bool = True, watermarks: bool = True, refuse_future_times: bool = True) -> None:
         if edition is not None and not isinstance(edition, int):
             raise TypeError(f"an edition is a year, such as 2027, not {edition!r}")
-        native = _native.topology(canonical_keys, edition or 0, watermarks, load_tables_first, require_grace,
-                                  require_repartition, refuse_future_times, repartition_joins, derive_names,
-                                  order_table_updates, keep_written_order, probe_aggregators, refuse_stale_stores,
-                                  check_processor_keys)
-        if edition:
-            count_as_floats()
-        self._graph = Graph(Formats(as_serde(key, TEXT), as_serde(value, JSON)), native, bool(edition))
+        native = _native.topology(canonical_keys, edition or 0, watermarks is not False, refuse_future_times is not False)
+        self._graph = Graph(Formats(as_serde(key, TEXT), as_serde(value, JSON)), native)
         self._settings: dict[tuple[str, ...], tuple[Formats, OffsetReset, Function | None]] = {}
 
     @overload
@@ -119,7 +107,7 @@ class Builder:
         timestamp of its "record".
 
         With `load_first`, the streams that join the table wait until it is loaded, whatever the timestamps say. That is
-        the default for `Rows` and with edition 2027, unless the table has `timestamp_of` or a history.
+        the default, unless the table has `timestamp_of` or a history.
         """
         if deletion_time not in ("partition", "record", None):
             raise ValueError(f"deletion_time is 'partition' or 'record', not {deletion_time!r}")
@@ -159,16 +147,16 @@ class Builder:
             raise ValueError("a processor's store needs a name, and has no retention")
         _native.add_store(self._graph.native, options, self._graph.keys(formats.key)._codec, formats.value._codec, True)
 
-    def use_watermarks(self, idle: timedelta = timedelta(seconds=10)) -> None:
-        """Every step that depends on order sees its records in the order of their time, also in a backlog.
+    def use_watermarks(self, idle: timedelta | None = None) -> None:
+        """Sets how long a step that depends on order waits for a quiet partition: until it has had no record for `idle`.
 
-        Windows, processors, `map_with_state`, `to_table` and joins wait for their slowest input. A partition that has been
-        read to its end and has had no record for `idle` isn't waited for.
+        Use it if producers may be that late, or if you replay old data with pauses. Without `idle`, a record waits about
+        as long as it took to arrive: a fraction of a second in live traffic, and ten seconds at most.
         """
-        _native.use_watermarks(self._graph.native, to_ms(idle))
+        _native.use_watermarks(self._graph.native, None if idle is None else to_ms(idle))
 
     def close_windows_by_wall_clock(self, delay: timedelta) -> None:
-        """After `use_watermarks`: idle inputs close windows as if a record had come that is `delay` older than now."""
+        """Quiet inputs close windows as if a record had come that is `delay` older than now."""
         _native.close_by_wall_clock(self._graph.native, to_ms(delay))
 
     def send_late_records_to(self, topic: str) -> None:
@@ -209,7 +197,7 @@ class Builder:
         keys = self._graph.keys(formats.key)
         key_codec, value_codec = keys._codec, formats.value._codec
         if isinstance(rows := formats.value, Rows):
-            value_codec = rows._decoding(rows, RowPart.VALUE)
+            value_codec = rows._decoding(rows, RowPart.VALUE, is_table)
             if keys is ROW_KEYS or isinstance(formats.key, Json):
                 key_codec = rows._decoding(keys, RowPart.TEXT_KEY if keys is ROW_KEYS else RowPart.JSON_KEY, is_table)
         return _native.source(topics, pattern, key_codec, value_codec, time_of, offset_reset, deletion_time == "record")

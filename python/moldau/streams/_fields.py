@@ -116,6 +116,11 @@ def _checked_constant(constant: object) -> Any:
     return constant
 
 
+def _is_envelope(value: object) -> bool:
+    """Of Connect's JSON with a schema, or of a change event."""
+    return isinstance(value, Mapping) and any(names <= value.keys() for names in ({"schema", "payload"}, {"op", "after"}))
+
+
 def _attribute(value: object, name: str) -> Any:
     """`_REQUIRED` if there is none. Methods, such as a tuple's `count`, aren't fields."""
     if isinstance(getattr(type(value), name, None), property):
@@ -142,6 +147,8 @@ class Field(NativeStep):
                     value = found
                 elif default is _REQUIRED:
                     advice = f": for a nested field, use field{tuple(name.split('.'))}" if "." in name else ""
+                    if _is_envelope(value):
+                        advice = ": this is a connector's record, so read its topic with value=ms.ROWS"
                     raise KeyError(f"the value has no field {'.'.join(path)}{advice}")
                 else:
                     return default

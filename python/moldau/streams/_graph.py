@@ -11,7 +11,7 @@ from ._keys import KeySerde
 from ._options import Store, as_store
 from ._results import Check, with_check
 from ._rows import ROW_KEYS
-from ._serdes import TEXT, Json, Serde, SerdeLike, WindowedKeys, aggregate_serde
+from ._serdes import TEXT, TEXT_KEYS, Json, Serde, SerdeLike, WindowedKeys, aggregate_serde
 
 Function = Callable[..., Any]
 INNER, LEFT, OUTER = range(3)
@@ -47,12 +47,9 @@ def count_parameters(function: Function, least: int, most: int, *, is_awaited: b
 
 
 class Graph:
-    def __init__(self, defaults: Formats, native: _native.Topology, has_edition: bool) -> None:
+    def __init__(self, defaults: Formats, native: _native.Topology) -> None:
         self.native = native
         self.defaults = defaults
-        self.has_edition = has_edition
-        # Whether state refuses an enum's member or a NamedTuple that its serde doesn't name.
-        self.refuses_subclasses = has_edition
         self.inputs: dict[str, Formats] = {}
         self.patterns: dict[str, Formats] = {}
         self.outputs: dict[str, Formats] = {}
@@ -65,6 +62,8 @@ class Graph:
 
     def keys(self, serde: Serde) -> Serde:
         """The serde with which keys of this format go to topics and stores."""
+        if serde is TEXT:
+            return TEXT_KEYS
         if not serde._has_several_encodings:
             return serde
         if serde not in self._key_serdes:
@@ -77,9 +76,9 @@ class Graph:
 
     def function(self, function: Function, arguments: int = 1, *, nulls: bool = False,
                  may_take_key: bool = True, check: Check | None = None) -> _native.Function:
-        """A function takes `arguments`, or the key too if it needs one more. With the edition, `check` sees its results."""
+        """A function takes `arguments`, or the key too if it needs one more. `check` sees its results."""
         called = function._function if isinstance(function, NativeStep) else function
-        if check is not None and self.has_edition:
+        if check is not None:
             called = with_check(function, check, joins=arguments == 2)
         if isinstance(function, NativeStep):
             if (arguments == 2) != (Operation.ADD <= function._operation <= Operation.MERGE_MEANS):
@@ -117,10 +116,10 @@ class Graph:
 
     def lossless(self, serde: Serde) -> Serde:
         """For rows that only the program writes."""
-        return serde._lossless(self.refuses_subclasses)
+        return serde._lossless()
 
     def aggregate_serde(self, first: object, given: SerdeLike) -> Serde:
-        return aggregate_serde(first, given, self.defaults.value, self.refuses_subclasses)
+        return aggregate_serde(first, given, self.defaults.value)
 
     def formats_of_store(self, name: str) -> Formats:
         if name not in self.stores:

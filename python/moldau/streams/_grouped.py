@@ -11,7 +11,7 @@ from ._fingerprints import reads_field, remember_steps
 from ._graph import Formats, Function, Graph
 from ._options import Store, Windows
 from ._records import Windowed
-from ._serdes import INT64, JSON, JSON_FLOATS, Json, Serde, SerdeLike, WindowedKeys, first_serde, reads_floats
+from ._serdes import COUNTS, JSON, JSON_FLOATS, Json, Serde, SerdeLike, WindowedKeys, first_serde, reads_floats
 from ._support import Delete
 from ._table import Table
 from ._types import K, R, Untyped, V, W
@@ -106,8 +106,8 @@ class GroupedStream(Generic[K, V]):
                              dataclasses.replace(self._windowing, emits_on_close=True), self._key_choice)
 
     def count(self, store: Store | str = "") -> Table[K, int]:
-        """The number of records of each key, as INT64."""
-        return _remembered_as("count", self._table("KSTREAM-AGGREGATE", _native.counting(INT64._codec), INT64, store))
+        """The number of records of each key. A store holds it as INT64, and `to` writes it as JSON."""
+        return _remembered_as("count", self._table("KSTREAM-AGGREGATE", _native.counting(COUNTS._codec), COUNTS, store))
 
     def sum(self, of: Number[V] = None, store: Store | str = "", *, formerly: str = "") -> Table[K, Any]:
         """The exact sum of a field, or of the values themselves, as JSON.
@@ -130,7 +130,7 @@ class GroupedStream(Generic[K, V]):
         return sums.map_values(FINISH_MEAN, value=JSON_FLOATS)
 
     def reduce(self, join: Callable[[V, V], V | Delete], store: Store | str = "") -> Table[K, V]:
-        """Makes one value of all: `join(so_far, value)` returns the next. With watermarks, they come in time order."""
+        """Makes one value of all: `join(so_far, value)` returns the next. They come in the order of their time."""
         function = self._graph.function(join, 2, nulls=self._nulls, may_take_key=False)
         serde = self._graph.state_serde(self._formats.value)
         how = _native.aggregating(serde._codec, serde._codec, None, True, function, None, function)
@@ -251,8 +251,8 @@ class GroupedTable(Generic[K, V]):
         self._formats = formats
 
     def count(self, store: Store | str = "") -> Table[K, int]:
-        """The number of rows of each key, as INT64."""
-        return _remembered_as("count", self._table("KTABLE-AGGREGATE", _native.counting(INT64._codec), INT64, store))
+        """The number of rows of each key. A store holds it as INT64, and `to` writes it as JSON."""
+        return _remembered_as("count", self._table("KTABLE-AGGREGATE", _native.counting(COUNTS._codec), COUNTS, store))
 
     def sum(self, of: Number[V] = None, store: Store | str = "", *, formerly: str = "") -> Table[K, Any]:
         """The exact sum of a field of the rows, or of the rows themselves, as JSON."""

@@ -1,18 +1,12 @@
 """JSON's numbers, and numpy's."""
 
+import functools
+import json
 import operator
 import sys
 from collections.abc import Callable
 from decimal import Decimal
 from typing import Any, TypeGuard
-
-_counts_as_float = False
-
-
-def count_as_floats() -> None:
-    """Edition 2027. It holds for the whole process, because a number doesn't know its builder."""
-    global _counts_as_float
-    _counts_as_float = True
 
 
 def is_float(value: object) -> TypeGuard[float]:
@@ -48,11 +42,27 @@ class JsonNumber(Decimal):
         caller = sys._getframe().f_back
         # The json module would call float's own methods on it, instead of the program's `default`.
         is_json = caller is not None and caller.f_globals.get("__name__") == "json.encoder"
-        return float if _counts_as_float and not is_json else type(self)
+        return type(self) if is_json else float
+
+    def __conform__(self, protocol: object) -> float | None:
+        """sqlite3 asks a value that it doesn't know for one that it can bind."""
+        return float(self) if getattr(protocol, "__module__", "") == "sqlite3" else None
 
     def __reduce__(self) -> tuple[Any, tuple[str]]:
         # Programs without this package may read the pickle.
         return Decimal, (str(self),)
+
+
+def _with_json_numbers(default: Callable[[json.JSONEncoder, Any], Any]) -> Callable[..., Any]:
+    """The json module has no hook on a value, so its encoder's last resort has to know these numbers."""
+    @functools.wraps(default)
+    def convert(self: json.JSONEncoder, o: Any) -> Any:
+        return float(o) if type(o) is JsonNumber else default(self, o)
+
+    return convert
+
+
+json.JSONEncoder.default = _with_json_numbers(json.JSONEncoder.default)  # type: ignore[method-assign]
 
 
 def _comparison(method: Callable[..., Any]) -> Callable[..., Any]:

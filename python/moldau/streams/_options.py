@@ -76,7 +76,7 @@ class Windows:
 def tumbling(size: timedelta, *, grace: timedelta | None = None) -> Windows:
     """One window after the other. A window takes late records for `grace` after its end, in the stream's time.
 
-    With edition 2027, all windows need `grace`. Without an edition, its default is 0.
+    All windows need `grace`. Only a window that the application already has may lack it, and keeps 0.
     """
     return hopping(size, size, grace=grace)
 

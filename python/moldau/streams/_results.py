@@ -1,4 +1,4 @@
-"""Edition 2027's checks of the results of a program's functions."""
+"""Checks of the results of a program's functions."""
 
 from collections.abc import Callable, Iterable
 from typing import Any

@@ -101,9 +101,9 @@ class Rows(Json, Generic[V]):
                                  lambda data: base64.b64encode(data).decode())
         return known
 
-    def _decoding(self, plain: Serde, part: RowPart, needs_key: bool = False) -> _native.Codec:
+    def _decoding(self, plain: Serde, part: RowPart, is_of_table: bool = False) -> _native.Codec:
         """For a source: decodes a key or a value, and has `plain` read the result."""
-        return _native.row_codec(plain._codec, part, needs_key, self._read_avro)
+        return _native.row_codec(plain._codec, part, is_of_table, self._read_avro)
 
 
 ROWS: Rows[Any] = Rows()

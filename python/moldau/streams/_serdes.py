@@ -53,25 +53,12 @@ def _refuse_other_type(value: object) -> Any:
 _BASE_VALUE: dict[type, Convert] = {str: str.__str__, int: int.__int__, float: float.__float__, list: list, tuple: tuple}
 
 
-class _StateConverter:
+def _convert_state(value: object) -> Any:
     """For the values that plain JSON wouldn't give back. They include subclasses of str, int, float, list and tuple."""
-
-    def __init__(self, refuses_subclasses: bool) -> None:
-        self._refuses_subclasses = refuses_subclasses
-        self._reported: set[str] = set()
-
-    def __call__(self, value: object) -> Any:
-        kind = type(value)
-        base = next((each for each in _BASE_VALUE if isinstance(value, each)), None)
-        is_numpy = kind.__module__ == "numpy"
-        if base is None or (self._refuses_subclasses and not is_numpy):
-            return _refuse_other_type(value)
-        if not is_numpy and kind.__qualname__ not in self._reported:
-            self._reported.add(kind.__qualname__)
-            logging.getLogger("moldau.streams").warning(
-                "state gives a %s back as a plain %s: to keep its type, name the state's type with value=, or with "
-                "state= in map_with_state. Edition 2027 refuses such a value", kind.__name__, base.__name__)
-        return _BASE_VALUE[base](value)
+    base = next((each for each in _BASE_VALUE if isinstance(value, each)), None)
+    if base is None or type(value).__module__ != "numpy":
+        return _refuse_other_type(value)
+    return _BASE_VALUE[base](value)
 
 
 def _complete(converter: Converter, plain: Any, value: Any) -> Any:
@@ -120,7 +107,7 @@ class Serde:
     def _writes_like(self, other: Serde) -> bool:
         return self is other
 
-    def _lossless(self, refuses_subclasses: bool) -> Serde:
+    def _lossless(self) -> Serde:
         """For rows that only the program writes: reading refuses the parts of a row that an earlier type has left."""
         return self
 
@@ -132,15 +119,14 @@ class Json(Serde):
     Members of an object that the dataclass lacks are ignored in topics. In the program's own state they are refused, as
     are numbers that a `float` member would round, unless `allow_loss` is set.
 
-    Without `of`, state keeps its tuples, floats and Decimals. An enum's member or a NamedTuple is refused with edition
-    2027, and otherwise loses its type, with a warning. With `allow_loss`, they all come back as JSON's own types.
+    Without `of`, state keeps its tuples, floats and Decimals. An enum's member or a NamedTuple is refused. With
+    `allow_loss`, they all come back as JSON's own types.
     """
 
     def __init__(self, of: Any = None, *, floats: bool = False, allow_loss: bool = False) -> None:
         self._of = of
         self._kind = Kind.JSON_FLOATS if floats else Kind.JSON
-        # By `refuses_subclasses`.
-        self._for_state: dict[bool, Json] = dict.fromkeys((False, True), self) if allow_loss else {}
+        self._for_state: Json | None = self if allow_loss else None
         converter = None if of is None else converter_of(of, self._converters())
         super().__init__(self._kind, *(converter or ()))
         if converter and has_changing_defaults(of):
@@ -157,15 +143,15 @@ class Json(Serde):
             return _native.codec(self._kind, None, None, plain_form)
         return _native.codec(self._kind, *converter_of(self._of, self._converters(is_output=True)), _refuse_other_type)
 
-    def _lossless(self, refuses_subclasses: bool) -> Serde:
-        if refuses_subclasses not in self._for_state:
-            own = self._for_state[refuses_subclasses] = copy.copy(self)
-            own._for_state = dict.fromkeys((False, True), own)
+    def _lossless(self) -> Serde:
+        if self._for_state is None:
+            own = self._for_state = copy.copy(self)
+            own._for_state = own
             if self._of is None:
-                own._codec = _native.state_codec(self._codec, _StateConverter(refuses_subclasses))
+                own._codec = _native.state_codec(self._codec, _convert_state)
             else:
                 Serde.__init__(own, self._kind, *converter_of(self._of, self._converters(is_lossless=True)))
-        return self._for_state[refuses_subclasses]
+        return self._for_state
 
     def _writes_like(self, other: Serde) -> bool:
         return isinstance(other, Json) and self._of == other._of
@@ -198,9 +184,23 @@ class WindowedKeys(Serde):
         return isinstance(other, WindowedKeys) and self.size_ms == other.size_ms and self.inner._writes_like(other.inner)
 
 
+def _integer_text(key: object) -> str:
+    number = from_numpy(key)
+    if not isinstance(number, int) or isinstance(number, bool):
+        raise TypeError(f"a TEXT key is a str or an int, not {type(key).__name__}: convert it, or pass another serde, "
+                        "such as JSON, as key= to the step that returns it. In a join, the other side must read its topic "
+                        "with that key= too, as in table(topic, key=ms.JSON)")
+    return int.__repr__(number)
+
+
 BYTES = Serde(Kind.BYTES)
 TEXT = Serde(Kind.TEXT)
 """`str` as UTF-8."""
+TEXT_KEYS = Serde(Kind.TEXT)
+"""TEXT for keys: an integer is written as its digits, and comes back as text."""
+TEXT_KEYS._codec = _native.text_codec(_integer_text)
+ONLY_TEXT = Serde(Kind.TEXT)
+"""For keys that are looked up as JSON, where the text of an integer would miss its row."""
 INT64 = Serde(Kind.INT64)
 """`int` as the 8 bytes of Java's LongSerializer."""
 FLOAT64 = Serde(Kind.FLOAT64)
@@ -208,6 +208,8 @@ FLOAT64 = Serde(Kind.FLOAT64)
 # As a key, -0.0 is 0.0.
 FLOAT64._has_several_encodings = True
 FLOAT64._write_key = lambda key: key + 0.0 if isinstance(key, float) else key
+COUNTS = Serde(Kind.INT64)
+"""The results of `count`: INT64 in stores, and JSON in the topics that the program writes."""
 JSON = Json()
 JSON_FLOATS = Json(floats=True)
 
@@ -242,10 +244,7 @@ def _implies_serde(kind: object, default: Serde) -> bool:
     return isinstance(kind, type) and (dataclasses.is_dataclass(kind) or (is_model(kind) and isinstance(default, Json)))
 
 
-def _implies_enum(kind: type, default: Serde, refuses_subclasses: bool) -> bool:
-    """Without the edition, a state that begins as a StrEnum's member may go on as any text."""
-    if not refuses_subclasses and issubclass(kind, tuple(_BASE_VALUE)):
-        return False
+def _implies_enum(kind: type, default: Serde) -> bool:
     return issubclass(kind, enum.Enum) and isinstance(default, Json) and default._of is None
 
 
@@ -321,17 +320,17 @@ def _warn_of_members_without_annotation(kind: type) -> None:
                 kind.__name__, name)
 
 
-def aggregate_serde(first: object, given: SerdeLike, default: Serde, refuses_subclasses: bool) -> Serde:
+def aggregate_serde(first: object, given: SerdeLike, default: Serde) -> Serde:
     """The serde that gives an aggregate back with the types of its first value."""
     if given is None and isinstance(default, Json) and isinstance(first, (type, types.FunctionType)):
         raise TypeError(f"the first aggregate is a value, such as 0 or Totals(), not {first!r}: each key gets a copy of it")
     kind: type = Decimal if isinstance(first, Decimal) else type(first)
     _warn_of_members_without_annotation(kind)
-    implies_serde = _implies_serde(kind, default) or _implies_enum(kind, default, refuses_subclasses)
+    implies_serde = _implies_serde(kind, default) or _implies_enum(kind, default)
     if given is None and (kind is Decimal or implies_serde):
-        return _json_of(kind)._lossless(refuses_subclasses)
+        return _json_of(kind)._lossless()
     if given is None and _implies_tuples(kind, default):
         return JsonTuples(kind, reads_floats(default) or _has_floats(first))
     if given is None and _has_floats(first):
-        return JSON_FLOATS._lossless(refuses_subclasses)
-    return as_serde(given, default)._lossless(refuses_subclasses)
+        return JSON_FLOATS._lossless()
+    return as_serde(given, default)._lossless()

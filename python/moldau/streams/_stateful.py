@@ -11,9 +11,7 @@ from ._support import DELETE
 class StatefulMapper(Processor):
     """`first` is encoded, so that every key begins with an object of its own."""
 
-    def __init__(self, change: Function, takes_key: bool, store: str, serde: Serde, first: bytes | None,
-                 checks_results: bool) -> None:
-        self._checks_results = checks_results
+    def __init__(self, change: Function, takes_key: bool, store: str, serde: Serde, first: bytes | None) -> None:
         self._change = change
         self._takes_key = takes_key
         self._store_name = store
@@ -32,6 +30,6 @@ class StatefulMapper(Processor):
         pair = self._change(state, record.key, record.value) if self._takes_key else self._change(state, record.value)
         if not isinstance(pair, tuple) or len(pair) != 2:
             raise TypeError(f"the function must return a tuple of the new state and the result, not {pair!r:.80}")
-        result = check_value(pair[1], record.value is not None, self._change) if self._checks_results else pair[1]
+        result = check_value(pair[1], record.value is not None, self._change)
         self._store.put(record.key, None if pair[0] is DELETE else pair[0])
         self.context.forward_value(result)

@@ -16,7 +16,8 @@ from ._processors import Processor, processor_starter
 from ._records import Headers, Record, RecordDetails
 from ._results import Check, check_pair, check_pairs, check_value, check_values
 from ._rows import ROW_KEYS
-from ._serdes import BYTES, INT64, TEXT, Json, JsonTuples, SerdeLike, as_serde, first_serde, reads_floats, result_serde
+from ._serdes import (BYTES, COUNTS, INT64, JSON, ONLY_TEXT, TEXT, Json, JsonTuples, SerdeLike, as_serde, first_serde,
+                      reads_floats, result_serde)
 from ._stateful import StatefulMapper
 from ._support import Delete
 from ._table import GlobalTable, Table
@@ -35,8 +36,7 @@ class Stream(Generic[K, V]):
     `on_processing_error`. It isn't called for a null value, unless the stream was read with `nulls=True`: `map_values`
     and `peek` pass such a record on, and other steps drop it. A null key is None.
 
-    With edition 2027, a function that maps or joins returns DELETE for a tombstone, and None is an error unless the value
-    was null. Without the edition, None makes a null.
+    A function that maps or joins returns DELETE for a tombstone. None is an error, unless the value was null.
 
     `key=` and `value=` name the serdes of a step's results, which later topics and stores use. `name=` is the node's name
     in `describe()`. For type checkers, `Stream[K, V]` has keys of `K` and values of `V`.
@@ -133,7 +133,7 @@ class Stream(Generic[K, V]):
         self._remember_key_choice(options)
         start = first_serde(first, serde)
         make = functools.partial(StatefulMapper, change, count_parameters(change, 2, 3) == 3, options.name, start,
-                                 start.encode(first), self._graph.has_edition)
+                                 start.encode(first))
         gathered = self._next(_native.gather_keys(self._at, options.name), self._formats)
         return gathered.process_values(make, stores=[options.name], value=value, name=name)
 
@@ -360,8 +360,10 @@ class Stream(Generic[K, V]):
     def _sink(self, topic: str | Function, key: SerdeLike, value: SerdeLike, name: str) -> Formats:
         formats = Formats(as_serde(key, self._formats.key), as_serde(value, self._formats.value))
         keys = self._graph.keys(formats.key)
-        at = _native.with_codecs(self._at, keys._output_codec(), formats.value._value_output_codec(), False)
-        _native.sink(at, topic, name)
+        values = formats.value._value_output_codec()
+        if formats.value is COUNTS:
+            values, formats = _native.count_codec(self._graph.native), Formats(formats.key, JSON)
+        _native.sink(_native.with_codecs(self._at, keys._output_codec(), values, False), topic, name)
         return Formats(*(Json(floats=reads_floats(each)) if isinstance(each, JsonTuples) else each for each in formats))
 
     def _process(self, processor: Callable[[], Processor], keeps_key: bool, stores: Sequence[str],
@@ -383,7 +385,7 @@ class Stream(Generic[K, V]):
         self._add_store(options, Formats(INT64, BYTES), has_any_keys=True)
         _native.copy_arguments(self._graph.native)
         waiting = Formats(self._graph.keys(self._formats.key), self._formats.value)
-        make = functools.partial(Batcher, rule, options.name, waiting, self._graph.has_edition)
+        make = functools.partial(Batcher, rule, options.name, waiting)
         start = self._graph.function(processor_starter(self._graph, make, False), nulls=True)
         return self._computed(_native.process(self._at, start, "BATCH", [options.name], name), formats)
 
@@ -399,6 +401,9 @@ class Stream(Generic[K, V]):
         if isinstance(other, Table) and other._formats.key is ROW_KEYS and self._formats.key is TEXT:
             with_row_keys = self._next(self._at, Formats(ROW_KEYS, self._formats.value))
             return with_row_keys._join(kind, other, make, windows, on, grace, value, name, store)
+        if not isinstance(other, GlobalTable) and isinstance(other._formats.key, Json) and self._formats.key is TEXT:
+            with_text_keys = self._next(self._at, Formats(ONLY_TEXT, self._formats.value))
+            return with_text_keys._join(kind, other, make, windows, on, grace, value, name, store)
         joiner = self._graph.function(make, 2, check=check_value)
         if isinstance(other, Stream) and isinstance(windows, JoinWindows) and on is None and grace is None:
             self._graph.warn_of_keys(self._formats.key)

@@ -25,7 +25,7 @@ class Delete:
 
 
 DELETE = Delete()
-"""An aggregate's function returns this to delete the row. With edition 2027, so does one that maps or joins."""
+"""A function that aggregates, maps or joins returns this to delete the row."""
 
 
 def to_epoch_ms(time: object) -> int:

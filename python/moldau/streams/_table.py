@@ -49,7 +49,7 @@ class Table(Generic[K, V]):
                    value: SerdeLike = None) -> Table[K, R]: ...
 
     def map_values(self, change: Function, store: Store | str = "", *, value: SerdeLike = None) -> Table:
-        """Changes the rows' values. DELETE deletes the row with edition 2027, and None does without it."""
+        """Changes the rows' values. DELETE deletes the row."""
         formats = self._result_formats(change, value)
         rows = _native.map_rows(self._rows, self._graph.function(change, check=check_value), formats.value._codec,
                                 self._graph.store(store, formats))

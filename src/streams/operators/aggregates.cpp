@@ -8,11 +8,11 @@
 #include "moldau/streams/steps.hpp"
 #include "streams/operators/cogroup_nodes.hpp"
 #include "streams/operators/empty_groups.hpp"
+#include "streams/operators/exceptions.hpp"
 #include "streams/operators/order_probe.hpp"
 #include "streams/operators/producer_jitter.hpp"
 #include "streams/operators/skipped_rows.hpp"
 #include "streams/operators/table_state.hpp"
-#include "streams/runtime/task/failures.hpp"
 #include "streams/topology/time_order.hpp"
 #include "streams/topology/topology_parts.hpp"
 
@@ -247,13 +247,13 @@ table_position add_aggregator(const flow_position& from, const std::string& node
   options.apply_to(spec);
   from.in->add_store(std::move(spec));
   const auto state = std::make_shared<table_state>(table_state{.store = store});
-  if (from.in->parts().probes_aggregators) state->probed_values = from.value;
+  state->probed_values = from.value;
   from.in->add_processor(node, [how, state] { return std::make_unique<Aggregator>(how, *state); }, {from.node},
                          {store});
   const auto added = from.in->parts().nodes.find(node);
   if (std::is_same_v<Aggregator, table_aggregator> && added != from.in->parts().nodes.end()) {
     added->second.counts_group_members = {state, &state->counts_group_members};
-    if (from.in->parts().orders_table_updates) plan_time_order(*from.in);
+    plan_time_order(*from.in);
   }
   return aggregated_table({.in = from.in, .node = node, .key = how.key, .value = how.value}, state);
 }

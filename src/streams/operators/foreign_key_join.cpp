@@ -8,13 +8,13 @@
 
 #include "moldau/streams/joins.hpp"
 #include "moldau/streams/windows.hpp"
+#include "streams/operators/exceptions.hpp"
 #include "streams/operators/foreign_key_format.hpp"
 #include "streams/operators/join_lookups.hpp"
 #include "streams/operators/join_sides.hpp"
 #include "streams/operators/operator_time.hpp"
 #include "streams/operators/table_state.hpp"
 #include "streams/operators/windowed_tables.hpp"
-#include "streams/runtime/task/failures.hpp"
 #include "streams/topology/derived_names.hpp"
 #include "streams/topology/topology_parts.hpp"
 

@@ -62,7 +62,7 @@ void repartition_input(topology& in, const std::string& node) {
 void repartition_inputs(topology& in, const std::set<std::string>& sources) {
   const topology_parts& parts = in.parts();
   const auto reads_one_topic = [&](const std::string& source) { return parts.at(source).source.topics.size() == 1; };
-  if (!parts.repartitions_joins || !parts.watermark_idle_ms || !std::ranges::all_of(sources, reads_one_topic)) return;
+  if (!parts.watermark_idle_ms || !std::ranges::all_of(sources, reads_one_topic)) return;
   for (const std::string& source : sources) repartition_input(in, source);
   plan_time_order(in);
 }
@@ -102,7 +102,7 @@ void copartition(topology& in, const std::string& left_node, const std::string& 
 
 bool gather_merged_keys(topology& in, const std::string& node) {
   const topology_parts& parts = in.parts();
-  if (!parts.repartitions_joins || !parts.watermark_idle_ms) return true;
+  if (!parts.watermark_idle_ms) return true;
   std::set<std::string> placing;
   collect_placing_sources(parts, node, placing);
   const auto reads_one_topic = [&](const std::string& source) { return parts.at(source).source.topics.size() == 1; };

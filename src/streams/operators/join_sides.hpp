@@ -12,14 +12,14 @@ namespace moldau::streams {
                                             const serde_ptr& common);
 
 /// Both sides are read by the same tasks, so their topics need equally many partitions, and one partitioner. With
-/// `builder_options::repartition_joins`, the application ensures both.
+/// watermarks, the application ensures both.
 void copartition(topology& in, const std::string& left_node, const std::string& right_node);
 
-/// The same setting brings the equal keys of merged topics to one task. Returns false if a source reads several topics
+/// With watermarks, brings the equal keys of merged topics to one task. Returns false if a source reads several topics
 /// or a pattern, so that the caller has to repartition the node's records.
 [[nodiscard]] bool gather_merged_keys(topology& in, const std::string& node);
 
-/// The same setting puts this table's rows where the application's partitioner sends their keys.
+/// With watermarks, puts this table's rows where the application's partitioner sends their keys.
 void partition_for_lookups(topology& in, const std::string& table_node);
 
 /// Results for records without a key: topics before this node let them pass.

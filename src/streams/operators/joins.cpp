@@ -15,7 +15,7 @@
 #include "streams/state/timed_store.hpp"
 #include "streams/state/unmatched_records.hpp"
 #include "streams/topology/derived_names.hpp"
-#include "streams/topology/edition.hpp"
+#include "streams/topology/start_conditions.hpp"
 #include "streams/topology/time_flow.hpp"
 #include "streams/topology/topology_parts.hpp"
 
@@ -292,14 +292,7 @@ struct join_names {
 flow_position join_streams(const flow_position& left, const flow_position& right, value_joiner how, join_kind kind,
                            const join_windows& given, const join_options& options) {
   topology& in = *left.in;
-  join_windows windows = given;
-  windows.grace_ms = settle_grace(in, given.grace_ms);
   if (left.in != right.in) in.add_mistake("a join needs streams of one builder");
-  const std::int64_t width_ms = add_saturated(windows.before_ms, windows.after_ms);
-  if (width_ms < 0 || windows.grace_ms < 0) {
-    in.add_mistake(fmt::format("a join from {} ms before to {} ms after with a grace of {} ms: nothing can match",
-                               windows.before_ms, windows.after_ms, windows.grace_ms));
-  }
   const serde_ptr common = common_key_serde({left, right});
   const auto gather = [&](const flow_position& side, const std::string& ending) {
     if (!side.key_changed) return side;
@@ -310,6 +303,13 @@ flow_position join_streams(const flow_position& left, const flow_position& right
   const flow_position from_right = gather(right, "-right");
   copartition(in, from_left.node, from_right.node);
   const join_names names(in, kind, options);
+  join_windows windows = given;
+  windows.grace_ms = settle_grace(in.parts(), names.left_store, given.grace_ms);
+  const std::int64_t width_ms = add_saturated(windows.before_ms, windows.after_ms);
+  if (width_ms < 0 || windows.grace_ms < 0) {
+    in.add_mistake(fmt::format("a join from {} ms before to {} ms after with a grace of {} ms: nothing can match",
+                               windows.before_ms, windows.after_ms, windows.grace_ms));
+  }
 
   const std::int64_t retention_ms = add_saturated(width_ms, windows.grace_ms);
   // One bound may be negative, and results of earlier steps may come late.

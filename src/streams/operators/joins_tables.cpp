@@ -15,7 +15,7 @@
 #include "streams/operators/table_state.hpp"
 #include "streams/operators/windowed_tables.hpp"
 #include "streams/topology/derived_names.hpp"
-#include "streams/topology/edition.hpp"
+#include "streams/topology/table_loads.hpp"
 #include "streams/topology/time_order.hpp"
 #include "streams/topology/topology_parts.hpp"
 
@@ -279,7 +279,7 @@ void warn_of_open_windows(topology_parts& parts, const std::string& node, const 
 /// For the repartition topic before a join without a name, such as "orders-joins-customers".
 std::string name_join_input(const flow_position& left, const table_position& right) {
   topology_parts& parts = left.in->parts();
-  if (!left.key_changed || !parts.derives_names || !parts.mistakes.empty()) return left.node;
+  if (!left.key_changed || !parts.mistakes.empty()) return left.node;
   const std::set<std::string> own = input_topics_of(parts, left.node);
   const std::set<std::string> others = input_topics_of(parts, right.at.node);
   const bool has_topics = !own.empty() && !others.empty();
@@ -390,11 +390,11 @@ table_position join_tables(const table_position& left, const table_position& rig
     added->second.joins_tables = true;
     added->second.joins_after_record = is_shared;
   }
-  if (in.parts().orders_table_updates) plan_time_order(in);
+  plan_time_order(in);
   joined_table rows(join, state);
   // The sides know their earlier rows, while the store of two loaded tables' join may never have had them.
-  const bool is_read_from_sides = in.parts().watermark_idle_ms && in.parts().loads_tables_first.value_or(false) &&
-                                  !options.history_ms && windows_above(in.parts(), left.at.node).empty();
+  const bool is_read_from_sides =
+      in.parts().watermark_idle_ms && !options.history_ms && windows_above(in.parts(), left.at.node).empty();
   if (stores.empty() || is_read_from_sides) return {.at = at, .rows = std::make_shared<joined_table>(std::move(rows))};
   return {.at = at, .rows = std::make_shared<stored_join>(std::move(rows), stored_table(at, state))};
 }

@@ -1,7 +1,7 @@
 #include "streams/operators/order_probe.hpp"
 
+#include "streams/operators/exceptions.hpp"
 #include "streams/operators/producer_jitter.hpp"
-#include "streams/runtime/task/failures.hpp"
 
 namespace moldau::streams {
 

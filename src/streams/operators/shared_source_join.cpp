@@ -10,8 +10,8 @@
 #include <vector>
 
 #include "core/base/assert.hpp"
+#include "streams/operators/kept_record.hpp"
 #include "streams/operators/skipped_rows.hpp"
-#include "streams/runtime/thread/kept_record.hpp"
 #include "streams/topology/topology_parts.hpp"
 
 namespace moldau::streams {

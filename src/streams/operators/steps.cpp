@@ -12,7 +12,7 @@
 #include "streams/operators/operator_time.hpp"
 #include "streams/operators/skipped_rows.hpp"
 #include "streams/state/versioned_store.hpp"
-#include "streams/topology/edition.hpp"
+#include "streams/topology/derived_names.hpp"
 #include "streams/topology/serde_topics.hpp"
 #include "streams/topology/time_order.hpp"
 #include "streams/topology/topology_parts.hpp"
@@ -27,22 +27,11 @@ bool is_numbered(std::string_view name) {
          std::ranges::all_of(name.substr(name.size() - digits), [](char c) { return c >= '0' && c <= '9'; });
 }
 
-/// Kafka Streams doesn't repartition before a processor either, and some processors keep rows by another key.
-void report_changed_key(topology& in, const std::string& node, const std::vector<std::string>& stores) {
-  topology_parts& parts = in.parts();
+/// Kafka Streams doesn't repartition before a processor either.
+void note_changed_key(topology_parts& parts, const std::string& node, const std::vector<std::string>& stores) {
   for (const std::string& store : stores) {
-    if (std::ranges::count(parts.globals, store, &global_store_spec::store) > 0) continue;
-    std::string problem = fmt::format(
-        "{} uses store {} after a step that may have changed the key, so one key's records may reach "
-        "different tasks, each with its own rows: call repartition() before it",
-        node, store);
-    if (!parts.requires_repartition) {
-      parts.warnings.push_back(std::move(problem));
-      continue;
-    }
-    return in.add_mistake(
-        fmt::format("{}. If the key stays, or each task is to have rows of its own, give the builder {}", problem,
-                    spell_disabled(parts, "require_repartition")));
+    if (std::ranges::count(parts.globals, store, &global_store_spec::store) == 0)
+      parts.stores_after_changed_key.try_emplace(node, store);
   }
 }
 
@@ -53,7 +42,7 @@ flow_position add_repartition_topic(const flow_position& from, const std::string
   std::string filter = in.next_name("KSTREAM-FILTER-");
   std::string source = in.next_name("KSTREAM-SOURCE-");
   const std::string topic = name + "-repartition";
-  if (!is_numbered(name)) {
+  if (!is_numbered(usual_name_of(in.parts(), name))) {
     sink = topic + "-sink";
     filter = topic + "-filter";
     source = topic + "-source";
@@ -126,7 +115,7 @@ flow_position add_step(const flow_position& from, std::string_view prefix, std::
   }
   const bool is_user_processor = prefix.starts_with("KSTREAM-PROCESS");
   topology_parts& parts = from.in->parts();
-  if (from.key_changed && is_user_processor) report_changed_key(*from.in, next.node, stores);
+  if (from.key_changed && is_user_processor) note_changed_key(parts, next.node, stores);
   from.in->add_processor(next.node, std::move(make), {from.node}, std::move(stores));
   if (const auto added = parts.nodes.find(next.node); added != parts.nodes.end()) {
     added->second.is_user_processor = is_user_processor;
@@ -158,9 +147,12 @@ flow_position repartition(const flow_position& from, const std::string& name, st
 }
 
 flow_position gather_keys(const flow_position& from, const std::string& name) {
+  if (from.key_changed) return add_repartition_topic(from, name, {});
   // Without serdes there can be no topic. The application then warns if it finds a key in two partitions.
-  const bool needs_topic = from.key_changed || (!gather_merged_keys(*from.in, from.node) && from.key && from.value);
-  return needs_topic ? add_repartition_topic(from, name, {}) : from;
+  if (gather_merged_keys(*from.in, from.node) || !from.key || !from.value) return from;
+  topology_parts& parts = from.in->parts();
+  parts.gathering_topics[name + "-repartition"] = parts.next_number;
+  return add_repartition_topic(from, name, {});
 }
 
 }  // namespace moldau::streams

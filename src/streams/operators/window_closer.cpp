@@ -7,9 +7,9 @@
 #include <utility>
 
 #include "core/base/assert.hpp"
+#include "streams/operators/exceptions.hpp"
 #include "streams/operators/operator_time.hpp"
 #include "streams/operators/typed_rows.hpp"
-#include "streams/runtime/task/failures.hpp"
 #include "streams/state/big_endian.hpp"
 #include "streams/state/saturated.hpp"
 

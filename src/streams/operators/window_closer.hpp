@@ -11,8 +11,8 @@
 #include <vector>
 
 #include "moldau/streams/windows.hpp"
+#include "streams/operators/kept_record.hpp"
 #include "streams/operators/operator_time.hpp"
-#include "streams/runtime/thread/kept_record.hpp"
 
 namespace moldau::streams {
 

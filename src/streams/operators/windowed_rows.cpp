@@ -10,16 +10,17 @@
 #include "streams/operators/cogroup_nodes.hpp"
 #include "streams/operators/windowed_tables.hpp"
 #include "streams/state/saturated.hpp"
-#include "streams/topology/edition.hpp"
+#include "streams/topology/start_conditions.hpp"
 #include "streams/topology/time_flow.hpp"
 #include "streams/topology/time_order.hpp"
 
 namespace moldau::streams {
 namespace {
 
-window_plan plan_any_windows(topology& in, const any_windows& windows, const store_options& options) {
+window_plan plan_any_windows(topology& in, const std::string& store, const any_windows& windows,
+                             const store_options& options) {
   const auto plan = [&](auto each) {
-    if constexpr (requires { each.grace_ms; }) each.grace_ms = settle_grace(in, each.grace_ms);
+    if constexpr (requires { each.grace_ms; }) each.grace_ms = settle_grace(in.parts(), store, each.grace_ms);
     return plan_windows(in, each, options);
   };
   return std::visit(plan, windows);
@@ -221,8 +222,8 @@ void window_aggregator::forward_window(untyped_record out, std::int64_t start_ms
 table_position aggregate_windows(const flow_position& from, std::string_view kind, const windowed_aggregation& what,
                                  const any_windows& windows, const store_options& options) {
   topology& in = *from.in;
-  const window_plan plan = plan_any_windows(in, windows, options);
   const std::string store = options.name.empty() ? in.next_name(fmt::format("{}-STATE-STORE-", kind)) : options.name;
+  const window_plan plan = plan_any_windows(in, store, windows, options);
   const std::string node = name_step(in, fmt::format("{}-", kind), options.step);
   const flow_position gathered = gather_keys(from, store);
   std::int64_t retention_ms = options.retention_ms.value_or(plan.retention_ms);
@@ -234,7 +235,7 @@ table_position aggregate_windows(const flow_position& from, std::string_view kin
   add_window_store(in, store, plan, retention_ms, input_delay_ms, options);
   const auto state =
       std::make_shared<windowed_state>(windowed_state{.store = store, .has_final_sessions = input_delay_ms > 0});
-  if (in.parts().probes_aggregators) state->probed_values = gathered.value;
+  state->probed_values = gathered.value;
   in.add_processor(node, [what, state, make = plan.make_processor] { return make(what, *state); }, {gathered.node},
                    {store});
   return windowed_table_at(from.in, node, what, plan, state, {store});
@@ -243,8 +244,8 @@ table_position aggregate_windows(const flow_position& from, std::string_view kin
 table_position cogroup_windows(const std::vector<cogroup_input>& inputs, const windowed_aggregation& what,
                                const any_windows& windows, const store_options& options) {
   const std::shared_ptr<topology>& in = inputs.front().at.in;
-  const window_plan plan = plan_any_windows(*in, windows, options);
   const std::string store = name_cogroup_store(*in, options);
+  const window_plan plan = plan_any_windows(*in, store, windows, options);
   check_retention(*in, store, plan, options);
   const std::int64_t retention_ms = std::max(options.retention_ms.value_or(0), plan.retention_ms);
   std::int64_t input_delay_ms = 0;

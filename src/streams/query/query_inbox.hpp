@@ -8,8 +8,8 @@
 #include <optional>
 
 #include "streams/query/running_query.hpp"
+#include "streams/runtime/services/thread_services.hpp"
 #include "streams/runtime/thread/stream_thread.hpp"
-#include "streams/runtime/thread/thread_services.hpp"
 
 namespace moldau::streams {
 

@@ -11,8 +11,8 @@
 #include "streams/query/query_inbox.hpp"
 #include "streams/query/query_thread.hpp"
 #include "streams/query/store_routes.hpp"
-#include "streams/runtime/application/held_state.hpp"
-#include "streams/runtime/application/status_board.hpp"
+#include "streams/runtime/services/held_state.hpp"
+#include "streams/runtime/services/status_board.hpp"
 
 namespace moldau::streams {
 

@@ -5,7 +5,7 @@
 #include <string>
 
 #include "moldau/client/producer.hpp"
-#include "streams/runtime/group/group_layout.hpp"
+#include "streams/runtime/services/group_layout.hpp"
 #include "streams/topology/plan.hpp"
 
 namespace moldau::streams {

@@ -17,7 +17,8 @@ using connect::value;
 using connect::value_kind;
 
 constexpr std::string_view truncation_advice =
-    "Streams can't delete all rows at once. To continue with the earlier rows, set on_read_error to skip the record. "
+    "a table of Streams can't delete all rows at once. To continue with the earlier rows, set on_read_error to skip "
+    "the record. "
     "skipped.operations=t in the source connector keeps such records out of the topic";
 
 /// PostgreSQL doesn't log a large value that an update left unchanged, so change data capture sends a placeholder.
@@ -71,7 +72,7 @@ result<std::optional<bytes_view>> row_decoder::decode(std::optional<bytes_view> 
   if (from) {
     MOLDAU_TRY_ASSIGN(plain, how_.part == row_part::value ? read_row(*from) : read_key(*from));
   }
-  if (plain.is_null() && how_.needs_key) {
+  if (plain.is_null() && how_.is_of_table && how_.part != row_part::value) {
     // A key is read before its value, which would tell the two causes apart.
     return bad_data(
         "a table's record needs a key, and this one has none. If no record has one, give the source connector the "
@@ -113,6 +114,7 @@ result<value> row_decoder::read_row(bytes_view from) {
   MOLDAU_TRY_ASSIGN(const values::row_change change, values::read_readable_row(content));
   if (change.operation == values::row_operation::remove) return value();
   if (change.operation == values::row_operation::truncate) {
+    if (!how_.is_of_table) return fail(holds_no_record, "it says that its table was truncated, and has no row");
     return bad_data("the record says that its table was truncated, and " + std::string(truncation_advice));
   }
   const value& row = change.row.value;

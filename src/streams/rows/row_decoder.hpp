@@ -22,8 +22,8 @@ enum class row_part : std::uint8_t {
 
 struct row_decoding {
   row_part part = row_part::value;
-  /// Whether a null key is an error.
-  bool needs_key = false;
+  /// A null key and a truncation are errors then.
+  bool is_of_table = false;
   /// As `row_options::registry`.
   std::function<result<std::string>(bytes_view)> registry = {};
 };

@@ -19,8 +19,7 @@ table_position add_row_table(const std::shared_ptr<topology>& in, const row_topi
   const std::string& name = store.name.empty() ? from.topic.topics.front() : store.name;
   in->parts().row_table_topics.insert(name + "-repartition");
   in->parts().table_topics.try_emplace(from.topic.topics.front());
-  if (from.load_first.value_or(in->parts().loads_tables_first.value_or(true) && !from.topic.timestamp_of &&
-                               !store.history_ms)) {
+  if (from.load_first.value_or(!from.topic.timestamp_of && !store.history_ms)) {
     in->parts().repartitioned_tables[name + "-repartition"] = from.topic.topics.front();
   }
   return stream_to_table(repartition(add_row_stream(in, from, {}), name), store);

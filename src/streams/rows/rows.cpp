@@ -53,10 +53,10 @@ class decoding_serde final : public id_prefix_serde {
 /// All threads share it.
 class column_clock {
  public:
-  explicit column_clock(const row_options& options)
+  column_clock(const row_options& options, bool is_of_table)
       : column_(options.timestamp_column),
         has_registry_(options.registry != nullptr),
-        row_({.registry = options.registry}, rows_->make_value()) {}
+        row_({.is_of_table = is_of_table, .registry = options.registry}, rows_->make_value()) {}
 
   std::int64_t read_time_ms(const record_view& record, std::int64_t partition_time_ms) {
     const std::lock_guard held(mutex_);
@@ -77,15 +77,17 @@ class column_clock {
   decoded_value row_;
 };
 
-row_topic make_row_topic(std::string topic, const serde_ptr& values, const row_options& options, bool needs_key) {
+row_topic make_row_topic(std::string topic, const serde_ptr& values, const row_options& options, bool is_of_table) {
   const serde_ptr keys = make_serde<std::string>();
-  const row_decoding key_decoding{.part = row_part::text_key, .needs_key = needs_key, .registry = options.registry};
+  const row_decoding key_decoding{.part = row_part::text_key, .is_of_table = is_of_table, .registry = options.registry};
   source_spec spec{.topics = {std::move(topic)},
                    .key = std::make_shared<decoding_serde>(key_decoding, keys),
-                   .value = std::make_shared<decoding_serde>(row_decoding{.registry = options.registry}, values),
+                   .value = std::make_shared<decoding_serde>(
+                       row_decoding{.is_of_table = is_of_table, .registry = options.registry}, values),
                    .offset_reset = options.offset_reset};
   if (!options.timestamp_column.empty()) {
-    spec.timestamp_of = std::bind_front(&column_clock::read_time_ms, std::make_shared<column_clock>(options));
+    spec.timestamp_of =
+        std::bind_front(&column_clock::read_time_ms, std::make_shared<column_clock>(options, is_of_table));
   }
   return {.topic = std::move(spec), .key = keys, .value = values, .load_first = options.load_first};
 }

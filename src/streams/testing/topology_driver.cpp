@@ -8,10 +8,11 @@
 #include <map>
 #include <set>
 
-#include "streams/runtime/checks/key_check.hpp"
+#include "streams/runtime/services/key_check.hpp"
 #include "streams/runtime/task/task.hpp"
 #include "streams/state/big_endian.hpp"
 #include "streams/topology/serde_topics.hpp"
+#include "streams/topology/start_conditions.hpp"
 #include "streams/topology/step_names.hpp"
 
 namespace moldau::streams_testing {
@@ -60,7 +61,7 @@ class topology_driver::impl final : streams::task_surroundings, streams::record_
     groups_ = streams::subtopologies_of(flow_->parts());
     // A language binding has a log of its own.
     if (!flow_->parts().interpreter) {
-      for (const std::string& warning : flow_->parts().warnings) warn_once(warning);
+      for (const std::string& warning : streams::list_driver_warnings(flow_->parts())) warn_once(warning);
     }
     start();
   }

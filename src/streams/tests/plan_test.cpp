@@ -9,7 +9,7 @@ namespace {
 
 /// Counts what `orders` and `payments` say, together.
 std::shared_ptr<topology> two_inputs() {
-  builder flow;
+  builder flow({.watermarks = false});
   const auto orders = flow.stream<std::string, std::string>("orders");
   const auto payments = flow.stream<std::string, std::string>("payments");
   static_cast<void>(
@@ -31,7 +31,7 @@ TEST(Plan, InternalTopicsFollowTheLargestInput) {
 }
 
 TEST(Plan, ASubTopologyMayReadATopicThatItWrites) {
-  builder flow;
+  builder flow({.watermarks = false});
   const auto in = flow.stream<std::string, std::string>("in");
   in.select_key([](const std::string& v) { return v; }).repartition("again").merge(in).to("out");
   const auto plan = plan_application(flow.graph(), "app", {{"in", 4}});
@@ -48,7 +48,7 @@ TEST(Plan, JoinedTopicsWithDifferentNumbersOfPartitionsAreRefused) {
 }
 
 TEST(Plan, OptimizedStepsShareOneTopicAndTablesNeedNoChangelog) {
-  builder flow;
+  builder flow({.watermarks = false});
   const auto words = flow.stream<std::string, std::string>("lines").select_key([](const std::string& v) { return v; });
   static_cast<void>(words.group_by_key().count({.name = "first"}));
   static_cast<void>(words.group_by_key().count({.name = "second"}));

@@ -6,7 +6,7 @@
 #include <fstream>
 
 #include "moldau/streams/application.hpp"
-#include "streams/runtime/application/client_settings.hpp"
+#include "streams/runtime/services/client_settings.hpp"
 
 namespace moldau::streams {
 namespace {
@@ -51,8 +51,7 @@ TEST(StreamsProperties, ExactlyOnceHasItsOwnDefaultsAndRefusesSettingsThatBreakI
   };
   const application_options usual = read({}).value();
   EXPECT_EQ(commit_interval_of(usual), 100);
-  EXPECT_EQ(commit_interval_of({.guarantee = guarantee::exactly_once}), 100);
-  EXPECT_EQ(commit_interval_of({}), 30'000);
+  EXPECT_EQ(commit_interval_of({}), 100);
   const client_settings clients = settle_clients(usual).value();
   EXPECT_EQ(clients.producer.transaction_timeout_ms, 10'000);
   for (const auto* each : {&clients.main_consumer, &clients.restore_consumer, &clients.global_consumer}) {
@@ -60,16 +59,15 @@ TEST(StreamsProperties, ExactlyOnceHasItsOwnDefaultsAndRefusesSettingsThatBreakI
   }
   const auto longer = read({{"commit.interval.ms", "30000"}, {"transaction.timeout.ms", "60000"}});
   EXPECT_THAT(settle_clients(longer.value())->ignored, ::testing::IsEmpty());
-  EXPECT_THAT(read({{"commit.interval.ms", "30000"}}).error().message, ::testing::HasSubstr("would time out"));
   EXPECT_FALSE(read({{"restore.consumer.isolation.level", "read_uncommitted"}}));
   EXPECT_FALSE(settle_clients(read({{"producer.transactional.id", "mine"}}).value())->producer.transactional_id);
 }
 
 TEST(StreamsProperties, TheCommitIntervalFollowsAGuaranteeThatIsChosenLater) {
   application_options read = application_options::from_properties({{"application.id", "app"}}).value();
-  EXPECT_FALSE(read.guarantee.has_value());
-  read.guarantee = guarantee::exactly_once;
-  EXPECT_EQ(commit_interval_of(read), 100);
+  EXPECT_EQ(read.guarantee, guarantee::exactly_once);
+  read.guarantee = guarantee::at_least_once;
+  EXPECT_EQ(commit_interval_of(read), 30'000);
 }
 
 TEST(StreamsProperties, ClientPropertiesReachTheirClientsAndTheLongestPrefixWins) {

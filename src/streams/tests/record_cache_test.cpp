@@ -41,7 +41,7 @@ bool is_subsequence(const std::vector<sent_record>& part, const std::vector<sent
 }
 
 TEST(RecordCache, ForwardsTheLatestResultOfEachKeyAtACommit) {
-  builder flow;
+  builder flow({.watermarks = false});
   read_grouped(flow).reduce(append).to_stream().to("out");
   one_task run(flow.graph(), 100'000);
   run.pipe("in", "a", "1", 1);
@@ -55,7 +55,7 @@ TEST(RecordCache, ForwardsTheLatestResultOfEachKeyAtACommit) {
 
 TEST(RecordCache, HoldsNoMoreThanItCanForwardInTimeAtACommit) {
   flush_timer::duration now{};
-  builder flow;
+  builder flow({.watermarks = false});
   read_grouped(flow).reduce(append).to_stream().peek([&now](const text&) { now += 6ms; }).to("out");
   one_task run(flow.graph(), 10'000'000);
   run.caches.timer = flush_timer(600ms, [&now] { return now; });
@@ -83,7 +83,7 @@ TEST(RecordCache, OnlyOmitsSupersededUpdatesAndStaysWithinItsBudget) {
       [](builder& flow) { read_grouped(flow).cogroup<text>(append).aggregate("").to_stream().to("out"); }};
   for (const auto& build : topologies) {
     for (const std::size_t budget_bytes : {1U, 2'000U, 1'000'000U}) {
-      builder flow;
+      builder flow({.watermarks = false});
       build(flow);
       one_task plain(flow.graph());
       one_task cached(flow.graph(), budget_bytes);
@@ -105,7 +105,7 @@ TEST(RecordCache, OnlyOmitsSupersededUpdatesAndStaysWithinItsBudget) {
 }
 
 TEST(RecordCache, GivesARegroupedTableTheRowBeforeTheFirstUpdate) {
-  builder flow;
+  builder flow({.watermarks = false});
   std::vector<text> seen;
   static_cast<void>(read_grouped(flow)
                         .reduce(append)
@@ -126,7 +126,7 @@ TEST(RecordCache, IsLeftOutWhereItCouldChangeAStore) {
       [](builder& flow, const auto& sums) { static_cast<void>(flow.stream<text, text>("other").join(sums, append)); },
       [](builder&, const auto& sums) { static_cast<void>(sums.to_stream().repartition().group_by_key().count()); }};
   for (const auto& use : uses) {
-    builder flow;
+    builder flow({.watermarks = false});
     const table<text, text> sums = read_grouped(flow).reduce(append);
     sums.to_stream().to("out");
     use(flow, sums);
@@ -137,7 +137,7 @@ TEST(RecordCache, IsLeftOutWhereItCouldChangeAStore) {
 }
 
 TEST(RecordCache, AResultThatFailsAtTheCommitIsItsOwnDeadLetter) {
-  builder flow;
+  builder flow({.watermarks = false});
   read_grouped(flow).reduce(append).to_stream().for_each([](const text&) { throw std::runtime_error("refused"); });
   one_task run(flow.graph(), 100'000);
   run.decision = on_error::dead_letter;

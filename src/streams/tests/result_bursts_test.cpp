@@ -10,8 +10,8 @@
 #include <vector>
 
 #include "moldau/streams/builder.hpp"
+#include "streams/runtime/commit/offset_metadata.hpp"
 #include "streams/runtime/task/task.hpp"
-#include "streams/runtime/topics/offset_metadata.hpp"
 
 /// Operators that pause after every result, and are restarted in their pauses, give the results of those that don't.
 namespace moldau::streams {
@@ -148,7 +148,7 @@ class ResultBursts : public ::testing::Test {
     return of.group_by_key().windowed(hopping(20ms, 10ms)).emit_on_close().count();
   }
 
-  builder flow_;
+  builder flow_{{.watermarks = false}};
   stream<text, text> left_ = flow_.stream<text, text>("left");
 };
 

@@ -5,7 +5,7 @@
 #include <functional>
 
 #include "moldau/streams/builder.hpp"
-#include "streams/runtime/topics/offset_metadata.hpp"
+#include "streams/runtime/commit/offset_metadata.hpp"
 #include "streams/tests/one_task.hpp"
 #include "streams/topology/topology_parts.hpp"
 
@@ -32,7 +32,7 @@ TEST(WindowedKeys, HaveTheBytesOfJavasSerdes) {
 }
 
 TEST(WindowedKeys, GoToThePartitionOfTheKeyItself) {
-  builder flow;
+  builder flow({.watermarks = false});
   flow.stream<std::string, std::string>("in")
       .group_by_key()
       .windowed(sessions(milliseconds(9)))
@@ -47,7 +47,7 @@ TEST(WindowedKeys, GoToThePartitionOfTheKeyItself) {
 }
 
 TEST(Windows, WithImpossibleTimesStopTheStartWithASentence) {
-  builder flow;
+  builder flow({.watermarks = false});
   const auto grouped = flow.stream<std::string, std::string>("in").group_by_key();
   static_cast<void>(grouped.windowed(hopping(milliseconds(5), milliseconds(6))).count());
   static_cast<void>(grouped.windowed(sliding(milliseconds(-1))).count());
@@ -62,7 +62,7 @@ TEST(Windows, WithImpossibleTimesStopTheStartWithASentence) {
 }
 
 TEST(Windows, TheHighestTimestampsAreProcessedOrRefused) {
-  builder flow;
+  builder flow({.watermarks = false});
   const auto in = flow.stream<std::string, std::string>("in");
   in.group_by_key().windowed(hopping(milliseconds(100), milliseconds(50))).count().to_stream().to("hopping");
   in.group_by_key().windowed(sliding(milliseconds(100))).count().to_stream().to("sliding");
@@ -85,7 +85,7 @@ TEST(Windows, TheHighestTimestampsAreProcessedOrRefused) {
 }
 
 TEST(Windows, WithTheLongestGraceNeverClose) {
-  builder flow;
+  builder flow({.watermarks = false});
   const auto in = flow.stream<std::string, std::string>("in");
   const auto count_in = [&](auto windows) {
     in.group_by_key().windowed(windows.grace(milliseconds::max())).count().to_stream().to("out");

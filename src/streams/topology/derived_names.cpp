@@ -10,7 +10,7 @@ std::string derive_name(topology_parts& parts, const std::string& usual, std::st
                         std::string_view ending) {
   // Two joins of one stream share its repartition topic.
   if (const auto known = parts.derived_names.find(usual); known != parts.derived_names.end()) return known->second;
-  if (!parts.derives_names || !is_generated_name(usual) || base.empty() || is_generated_name(base)) return usual;
+  if (!is_generated_name(usual) || base.empty() || is_generated_name(base)) return usual;
   if (parts.is_internal(usual + "-repartition")) return usual;
   std::string name = std::string(base).append(ending);
   if (usual_name_of(parts, name) != name) return usual;

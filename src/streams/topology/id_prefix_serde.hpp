@@ -11,6 +11,9 @@
 
 namespace moldau::streams {
 
+/// The error of a source's serde for an event that is valid, but holds no record. The task drops it, and counts that.
+inline constexpr errc holds_no_record = errc::unsupported_for_message_format;
+
 inline constexpr std::string_view key_id_header = "__key_schema_id";
 inline constexpr std::string_view value_id_header = "__value_schema_id";
 

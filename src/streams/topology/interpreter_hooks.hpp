@@ -48,6 +48,14 @@ class interpreter_hooks {
   /// Before an application with ambiguous keys reads any record. The argument is empty without any commit.
   /// Errors: `errc::invalid_argument` if the program needs the other form.
   virtual result<void> choose_key_form(std::optional<bool> is_committed_canonical) = 0;
+
+  /// Whether the program writes counts to a topic without naming their serde. They are JSON, unless the application
+  /// has commits of a release up to 0.8, which wrote eight bytes.
+  [[nodiscard]] virtual bool has_count_outputs() const = 0;
+  [[nodiscard]] virtual bool writes_counts_as_json() const = 0;
+  /// Before such an application writes any record. Errors: `errc::invalid_argument` if another application of this
+  /// topology needs the other form.
+  virtual result<void> choose_count_form(bool is_json) = 0;
 };
 
 /// A batch that lasts as long as this object. `hooks` may be null.

@@ -16,12 +16,6 @@ struct repartition_nodes {
   std::string source;
 };
 
-void remove_node(topology_parts& parts, const std::string& name) {
-  for (const std::string& parent : parts.at(name).parents) std::erase(parts.at(parent).children, name);
-  std::erase(parts.order, name);
-  parts.nodes.erase(parts.nodes.find(name));
-}
-
 /// The repartition topics behind a node that need no number of partitions of their own.
 std::vector<repartition_nodes> repartitions_after(const topology_parts& parts, const node_spec& node) {
   std::vector<repartition_nodes> out;
@@ -68,6 +62,7 @@ void merge_into(topology_parts& parts, const repartition_nodes& first, const rep
 }  // namespace
 
 void topology::optimize() {
+  parts_->is_optimized = true;
   const std::vector<std::string> names = parts_->order;
   for (const std::string& name : names) {
     const auto node = parts_->nodes.find(name);

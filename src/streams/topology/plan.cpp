@@ -6,6 +6,8 @@
 #include <algorithm>
 #include <set>
 
+#include "streams/topology/start_conditions.hpp"
+#include "streams/topology/step_names.hpp"
 #include "streams/topology/table_loads.hpp"
 
 namespace moldau::streams {
@@ -194,7 +196,7 @@ std::optional<std::int32_t> find_existing_count(const application_plan& plan, co
   const auto reads = [&](const std::string& node) {
     return std::ranges::count(parts.at(node).source.topics, topic) > 0;
   };
-  for (std::size_t group = 0; parts.repartitions_joins && group < plan.groups.size(); ++group) {
+  for (std::size_t group = 0; parts.watermark_idle_ms && group < plan.groups.size(); ++group) {
     if (std::ranges::none_of(plan.groups[group].nodes, reads)) continue;
     for (const store_spec* store : plan.stores_of({.subtopology = static_cast<std::int32_t>(group)})) {
       if (const auto found = existing.find(plan.changelog_of(*store)); found != existing.end()) return found->second;
@@ -316,6 +318,11 @@ result<application_plan> plan_application(std::shared_ptr<const topology> of, st
         (group.is_global ? out.global_inputs : out.inputs)[out.topic_in_cluster(topic)] = {
             .subtopology = number, .topic = topic, .partitions = count, .offset_reset = node.source.offset_reset};
       }
+    }
+    for (const auto& [node, store] : parts.stores_after_changed_key) {
+      if (tasks > 1 && std::ranges::count(group.nodes, node) > 0)
+        return fail(errc::invalid_argument,
+                    explain_step_names(describe_steps(parts), describe_changed_key(node, store)));
     }
     out.task_counts.push_back(group.is_global ? 0 : tasks);
     for (const std::string& name : stores) {

@@ -80,10 +80,10 @@ struct application_plan {
 /// Works out the tasks and the internal topics. `partitions` says how many the source topics have; a source with a
 /// pattern reads those of them that it matches. A sub-topology without any topic has no tasks.
 /// A repartition topic in `existing` keeps its number, unless the program or a join needs another. With
-/// `repartitions_joins`, a new one takes the number of its readers' changelogs in `existing`.
+/// watermarks, a new one takes the number of its readers' changelogs in `existing`.
 /// Errors: `errc::unknown_topic_or_partition` for topics that are missing, and for a pattern without a match if the
 /// size of an internal topic depends on it; `errc::invalid_partitions` where streams that meet have different numbers;
-/// `errc::invalid_argument` if two patterns match one topic.
+/// `errc::invalid_argument` if two patterns match one topic, or if a key could miss its rows in a processor's store.
 [[nodiscard]] result<application_plan> plan_application(std::shared_ptr<const topology> of, std::string application_id,
                                                         const std::map<std::string, std::int32_t>& partitions,
                                                         const std::map<std::string, std::int32_t>& existing = {});

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <set>
 
+#include "moldau/streams/table_joins.hpp"
 #include "streams/state/replaced_rows.hpp"
 #include "streams/topology/time_flow.hpp"
 
@@ -37,7 +38,29 @@ bool append_stages(const topology_parts& parts, const std::string& topic, std::s
   return true;
 }
 
+/// Whether the topic's tasks read another topic too, or are about to because `table_node` is being joined.
+bool meets_other_input(const topology_parts& parts, const std::string& topic, const std::string& table_node) {
+  return std::ranges::any_of(subtopologies_of(parts), [&](const subtopology& group) {
+    std::set<std::string> inputs;
+    for (const std::string& name : group.nodes) {
+      inputs.insert(parts.at(name).source.topics.begin(), parts.at(name).source.topics.end());
+    }
+    return inputs.contains(topic) && (inputs.size() > 1 || std::ranges::count(group.nodes, table_node) > 0);
+  });
+}
+
 }  // namespace
+
+void load_joined_table_first(topology& in, const std::string& stream_node, const std::string& table_node) {
+  const topology_parts& parts = in.parts();
+  if (!parts.watermark_idle_ms || !parts.mistakes.empty()) return;
+  const std::set<std::string> of_stream = input_topics_of(parts, stream_node);
+  for (const std::string& topic : input_topics_of(parts, table_node)) {
+    const auto table = parts.table_topics.find(topic);
+    if (table == parts.table_topics.end() || !table->second.may_load_first || of_stream.contains(topic)) continue;
+    if (parts.input_copies.contains(topic) || meets_other_input(parts, topic, table_node)) load_first(in, topic);
+  }
+}
 
 bool is_loaded_first(const topology_parts& parts, const std::string& topic) {
   return parts.topics_loaded_first.contains(topic) ||
@@ -53,12 +76,12 @@ bool is_joined(const topology_parts& parts, const node_spec* stream, const node_
 }
 
 bool limits_later_rows(const topology_parts& parts, const std::string& store) {
-  return parts.watermark_idle_ms && parts.loads_tables_first.value_or(false) &&
-         parts.stores.contains(replaced_rows_name(store)) && !parts.stores_with_all_versions.contains(store);
+  return parts.watermark_idle_ms && parts.stores.contains(replaced_rows_name(store)) &&
+         !parts.stores_with_all_versions.contains(store);
 }
 
 bool joins_snapshot_of_stream(const topology_parts& parts, const node_spec& join) {
-  if (!parts.loads_tables_first.value_or(false) || join.joined_table.empty()) return false;
+  if (!parts.watermark_idle_ms || join.joined_table.empty()) return false;
   const node_spec* table = &parts.at(join.joined_table);
   while (table->changes_rows) table = &parts.at(table->parents.front());
   const auto is_versioned = [&](const std::string& store) { return parts.stores.at(store).history_ms.has_value(); };

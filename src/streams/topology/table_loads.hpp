@@ -15,6 +15,10 @@ namespace moldau::streams {
 /// stages has, and tasks that load their topics in that order can't wait for one another.
 [[nodiscard]] std::map<std::string, std::vector<std::string>> find_table_loads(const topology_parts& parts);
 
+/// For a join of a stream with a table: with watermarks, calls `load_first` for the topics that the table's rows come
+/// from.
+void load_joined_table_first(topology& in, const std::string& stream_node, const std::string& table_node);
+
 /// Whether this is the input topic of a table with `load_first`.
 [[nodiscard]] bool is_loaded_first(const topology_parts& parts, const std::string& topic);
 
@@ -22,8 +26,8 @@ namespace moldau::streams {
 /// Null stands for any source.
 [[nodiscard]] bool is_joined(const topology_parts& parts, const node_spec* stream, const node_spec* table);
 
-/// Whether `builder_options::load_tables_first` applies to the table of this join, which `to_table` has made of a
-/// stream. Such a table stays in the order of time, and its watermark holds the join's stream until its snapshot has
+/// Whether the table of this join is one that `to_table` has made of a stream, and is loaded
+/// first. Such a table stays in the order of time, and its watermark holds the join's stream until its snapshot has
 /// ended.
 [[nodiscard]] bool joins_snapshot_of_stream(const topology_parts& parts, const node_spec& join);
 
@@ -31,7 +35,7 @@ namespace moldau::streams {
 [[nodiscard]] bool reads_snapshot_of_stream(const topology_parts& parts, const node_spec& source);
 
 /// Whether the store is that of a table which is loaded first, and gives later rows only as
-/// `leading_table::limit_later_rows` says. Programs with `load_first` alone get the newest row.
+/// `leading_table::limit_later_rows` says. Programs without watermarks get the newest row.
 [[nodiscard]] bool limits_later_rows(const topology_parts& parts, const std::string& store);
 
 }  // namespace moldau::streams

@@ -39,18 +39,6 @@ std::string topic_of_rows(const topology_parts& parts, const node_spec& table) {
   return topics.size() == 1 && !is_aggregate ? topics.front() : std::string();
 }
 
-void remove_order_plan(topology_parts& parts) {
-  const auto is_planned = [](const store_spec& store) {
-    return holds_replaced_rows(store) || holds_waiting_records(store);
-  };
-  for (auto& [name, node] : parts.nodes) {
-    node.order = {};
-    std::erase_if(node.stores, [&](const std::string& store) { return is_planned(parts.stores.at(store)); });
-  }
-  std::erase_if(parts.stores, [&](const auto& each) { return is_planned(each.second); });
-  parts.stores_with_all_versions.clear();
-}
-
 class order_planner {
  public:
   explicit order_planner(topology& of) : in_(of), parts_(of.parts()), loads_(find_table_loads(parts_)) {
@@ -73,14 +61,11 @@ class order_planner {
       if (parts_.at(name).depends_on_order) plan_step(parts_.at(name));
       if (parts_.at(name).aggregates_in_order) plan_aggregate(parts_.at(name));
     }
-    if (parts_.orders_table_updates) {
-      for (const std::string& name : parts_.order) {
-        const node_spec& node = parts_.at(name);
-        if (node.joins_tables || node.counts_group_members || is_count_in_order(node)) plan_updates(node);
-        if (node.kind == node_kind::sink && !parts_.is_internal(node.sink.topic)) plan_output(node);
-      }
+    for (const std::string& name : parts_.order) {
+      const node_spec& node = parts_.at(name);
+      if (node.joins_tables || node.counts_group_members || is_count_in_order(node)) plan_updates(node);
+      if (node.kind == node_kind::sink && !parts_.is_internal(node.sink.topic)) plan_output(node);
     }
-    if (!parts_.keeps_written_order) return;
     for (const auto& [source, writers] : writers_) plan_equal_times(parts_.at(source));
   }
 
@@ -135,7 +120,7 @@ class order_planner {
         is_whole = false;
         continue;
       }
-      if (is_internal(source)) parts_.at(source).order.waiting_store = topic_of(source) + "-waiting-records";
+      if (is_internal(source)) parts_.at(source).order.waiting_store = waiting_store_of(topic_of(source));
       for (const std::string& other : sources) {
         // A source may read several topics.
         if (other != source || parts_.at(source).source.topics.size() != 1) is_whole &= add_wait(source, other, false);
@@ -189,7 +174,7 @@ class order_planner {
       return;
     }
     for (auto& [source, plan] : plans_before) parts_.at(source).order = std::move(plan);
-    step.order.waiting_store = step.name + "-waiting-records";
+    step.order.waiting_store = waiting_store_of(step.name);
     step.order.is_in_order = true;
   }
 
@@ -215,8 +200,8 @@ class order_planner {
     order_sources(sources_among(ancestors_of(parts_, aggregate)));
   }
 
-  /// A count gives the same numbers in any order, but not at the same times, and not in the same sessions or sliding
-  /// windows. So it waits only if its windows or a later step with a store can tell the difference.
+  /// A count or a sum gives the same result in any order, but not the same updates, and not in the same sessions or
+  /// sliding windows. So it waits only if its windows or a later step with a store can tell the difference.
   [[nodiscard]] bool is_count_in_order(const node_spec& node) const {
     if (!node.results || node.aggregates_in_order) return false;
     if (node.windows && *node.windows->has_final_sessions) return false;
@@ -368,6 +353,18 @@ class order_planner {
 
 }  // namespace
 
+void remove_order_plan(topology_parts& parts) {
+  const auto is_planned = [](const store_spec& store) {
+    return holds_replaced_rows(store) || holds_waiting_records(store);
+  };
+  for (auto& [name, node] : parts.nodes) {
+    node.order = {};
+    std::erase_if(node.stores, [&](const std::string& store) { return is_planned(parts.stores.at(store)); });
+  }
+  std::erase_if(parts.stores, [&](const auto& each) { return is_planned(each.second); });
+  parts.stores_with_all_versions.clear();
+}
+
 void plan_time_order(topology& of) {
   topology_parts& parts = of.parts();
   const bool has_loads = !parts.topics_loaded_first.empty() || !parts.repartitioned_tables.empty();
@@ -393,9 +390,8 @@ void add_ordered_step(const flow_position& from, const std::string& node) {
 void set_aggregate_order(topology& in, const std::string& node, bool depends_on_order) {
   const auto added = in.parts().nodes.find(node);
   if (added == in.parts().nodes.end()) return;
-  const bool has_changed = std::exchange(added->second.aggregates_in_order, depends_on_order) != depends_on_order;
-  // This count or an earlier one may wait too.
-  if (has_changed || in.parts().orders_table_updates) plan_time_order(in);
+  added->second.aggregates_in_order = depends_on_order;
+  plan_time_order(in);
 }
 
 }  // namespace moldau::streams

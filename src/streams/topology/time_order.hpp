@@ -17,6 +17,14 @@ namespace moldau::streams {
 /// Call it after adding a join with a table, `load_first` or watermarks, which may come in any order.
 void plan_time_order(topology& of);
 
+/// The store in which the records of an internal topic, or of a step, are sorted.
+[[nodiscard]] inline std::string waiting_store_of(const std::string& name) {
+  return name + "-waiting-records";
+}
+
+/// Removes all that `plan_time_order` has added.
+void remove_order_plan(topology_parts& parts);
+
 /// Marks the node that has been added behind `from` as a step that depends on order, and plans again.
 void add_ordered_step(const flow_position& from, const std::string& node);
 

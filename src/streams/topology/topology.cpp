@@ -10,7 +10,6 @@
 #include "core/base/topic_name.hpp"
 #include "moldau/streams/table_joins.hpp"
 #include "streams/state/versioned_store.hpp"
-#include "streams/topology/edition.hpp"
 #include "streams/topology/step_names.hpp"
 #include "streams/topology/time_order.hpp"
 #include "streams/topology/topology_parts.hpp"
@@ -109,6 +108,24 @@ result<const node_spec*> pattern_source_of(const topology_parts& parts, std::str
   return found;
 }
 
+void remove_node(topology_parts& parts, const std::string& name) {
+  for (const std::string& parent : parts.at(name).parents) std::erase(parts.at(parent).children, name);
+  std::erase(parts.order, name);
+  parts.nodes.erase(parts.nodes.find(name));
+}
+
+std::string spell_disabled(const topology_parts& parts, std::string_view setting) {
+  return parts.interpreter ? fmt::format("{}=False", setting) : fmt::format(".{} = false", setting);
+}
+
+void apply_options(topology& in, const builder_options& options) {
+  constexpr int only_edition = 2027;
+  if (options.edition != 0 && options.edition != only_edition)
+    in.add_mistake(fmt::format("there is no edition {}: remove that argument", options.edition));
+  if (!options.watermarks) in.parts().watermark_idle_ms.reset();
+  in.parts().refuses_future_times = options.refuse_future_times;
+}
+
 topology::topology() : parts_(std::make_unique<topology_parts>()) {}
 topology::~topology() = default;
 
@@ -167,7 +184,7 @@ void topology::add_sink(std::string name, sink_spec what, std::vector<std::strin
   const bool is_output = !parts_->is_internal(what.topic);
   add_node(*parts_,
            {.name = std::move(name), .kind = node_kind::sink, .parents = std::move(parents), .sink = std::move(what)});
-  if (is_output && parts_->orders_table_updates) plan_time_order(*this);
+  if (is_output) plan_time_order(*this);
 }
 
 void topology::add_store(store_spec what) {
@@ -213,15 +230,16 @@ void topology::add_global_store(store_spec what, std::string source_name, source
   parts_->globals.push_back({.store = store, .source = std::move(source_name), .fill = std::move(fill_name)});
 }
 
-void topology::use_watermarks(std::chrono::milliseconds idle) {
-  if (idle <= idle.zero() || idle > std::chrono::years(1)) add_mistake("the idle time must be from 1 ms to a year");
-  parts_->watermark_idle_ms = idle.count();
-  withdraw_watermark_warnings(*parts_);
+void topology::use_watermarks(std::optional<std::chrono::milliseconds> idle) {
+  const std::chrono::milliseconds time = idle.value_or(default_idle_time);
+  if (time <= time.zero() || time > std::chrono::years(1)) add_mistake("the idle time must be from 1 ms to a year");
+  parts_->watermark_idle_ms = time.count();
+  parts_->has_own_idle_time = idle.has_value();
   plan_time_order(*this);
 }
 
 void topology::close_windows_by_wall_clock(std::chrono::milliseconds delay) {
-  if (!parts_->watermark_idle_ms) add_mistake("call use_watermarks before close_windows_by_wall_clock");
+  if (!parts_->watermark_idle_ms) add_mistake("close_windows_by_wall_clock needs watermarks");
   if (delay < delay.zero()) add_mistake("the delay of close_windows_by_wall_clock can't be negative");
   parts_->wall_clock_delay_ms = delay.count();
 }

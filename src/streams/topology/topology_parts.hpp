@@ -1,5 +1,6 @@
 #pragma once
 
+#include <chrono>
 #include <cstdint>
 #include <map>
 #include <memory>
@@ -111,6 +112,8 @@ struct node_spec {
   serde_ptr input_value = {};
   /// Of the last node of a stream's aggregate: its results may depend on the order of the records.
   bool aggregates_in_order = false;
+  /// The same for a sum, a minimum, a maximum or a mean, of which only the intermediate results do.
+  bool is_commutative = false;
   /// Of the source of a `repartition()` that the program has called, which sorts even if that delays the records.
   bool is_explicit_repartition = false;
   node_order order = {};
@@ -179,7 +182,7 @@ struct named_serde {
 
 /// A topic of others that is read as a table.
 struct table_input {
-  /// `builder_options::load_tables_first` applies to it.
+  /// A stream that joins it waits until it is loaded.
   bool may_load_first = false;
 };
 
@@ -209,19 +212,19 @@ struct topology_parts {
   std::vector<global_store_spec> globals;
   std::vector<named_serde> named_serdes;
   std::map<std::string, table_input, std::less<>> table_topics;
-  /// From `builder_options` and their edition.
-  bool is_exactly_once_by_default = false;
-  bool requires_grace = false;
-  bool requires_repartition = false;
-  bool refuses_future_times = false;
-  bool repartitions_joins = false;
-  bool derives_names = false;
-  std::optional<bool> loads_tables_first;
-  bool orders_table_updates = false;
-  bool keeps_written_order = false;
-  bool probes_aggregators = false;
-  bool refuses_stale_stores = false;
-  bool checks_processor_keys = false;
+  bool refuses_future_times = true;
+  /// The repartition topics that gather the keys of a source of several topics, each with the first of the three
+  /// numbers that its nodes have used up.
+  std::map<std::string, std::int32_t> gathering_topics;
+  /// The stores of windows that state no grace period. Only an application that has them already may go on.
+  std::vector<std::string> stores_without_grace;
+  /// Processors that have a store after a change of the key, with that store. They are right only in a single task.
+  std::map<std::string, std::string> stores_after_changed_key;
+  /// Set by `adopt_stored_layout`: some topics are read without their `input_copies` or `gathering_topics`.
+  bool reads_inputs_directly = false;
+  /// Set by the same: the stores' names in the application, by those that the operators use, where they differ.
+  std::map<std::string, std::string, std::less<>> stored_names;
+  bool is_optimized = false;
   std::vector<std::string> mistakes;
   /// Likely mistakes, which the application and the driver log at their start.
   std::vector<std::string> warnings;
@@ -229,7 +232,8 @@ struct topology_parts {
   /// By the numbered names that they replace. See `derive_name`.
   std::map<std::string, std::string> derived_names;
   /// The arguments of `topology::use_watermarks`, `close_windows_by_wall_clock` and `send_late_records_to`.
-  std::optional<std::int64_t> watermark_idle_ms;
+  std::optional<std::int64_t> watermark_idle_ms = std::chrono::milliseconds(default_idle_time).count();
+  bool has_own_idle_time = false;
   std::optional<std::int64_t> wall_clock_delay_ms;
   std::string late_topic;
   /// The arguments of `load_first`.
@@ -245,6 +249,9 @@ struct topology_parts {
 /// The groups of nodes that are connected by edges or stores, numbered as Kafka numbers them.
 [[nodiscard]] std::vector<subtopology> subtopologies_of(const topology_parts& parts);
 
+/// Removes a node that has no children left.
+void remove_node(topology_parts& parts, const std::string& name);
+
 /// The topics of others whose records reach the node, also through internal topics.
 [[nodiscard]] std::set<std::string> input_topics_of(const topology_parts& parts, const std::string& node);
 
@@ -255,6 +262,9 @@ struct topology_parts {
 /// Errors: `errc::invalid_argument` if two patterns match it.
 [[nodiscard]] result<const node_spec*> pattern_source_of(const topology_parts& parts, std::string_view application_id,
                                                          std::string_view topic);
+
+/// For a message: the builder's argument that turns this setting off, in the program's language.
+[[nodiscard]] std::string spell_disabled(const topology_parts& parts, std::string_view setting);
 
 /// Decides what depends on the whole graph, such as which filters let null keys pass. Any number of times.
 void settle(const topology_parts& parts);

@@ -93,7 +93,7 @@ TEST(ClosingWindows, TakeRecordsUntilTheirLastMillisecondAndGiveOneFinalResult) 
   for_all_windows([](const auto& windows) {
     for (std::uint32_t seed = 0; seed < 30; ++seed) {
       const emission how = emissions.at(seed % 3);
-      builder flow;
+      builder flow({.watermarks = false});
       write_rows(count_windows(flow, "in", windows, how), "found");
       write_rows(count_windows(flow, "in", windows.grace(1h), emission::updates), "expected");
       topology_driver driver(flow);
@@ -113,7 +113,7 @@ TEST(ClosingWindows, AreJoinedWithTheirFinalValuesWhicheverSideLags) {
       const emission left_how = emissions.at(seed % 3);
       const emission right_how = emissions.at(seed / 3 % 3);
       const char* const other = seed < 9 ? "other" : "in";
-      builder flow;
+      builder flow({.watermarks = false});
       const auto left = count_windows(flow, "in", windows, left_how);
       const auto right = count_windows(flow, other, windows, right_how);
       write_rows(left.join(right, both), "inner");
@@ -133,7 +133,7 @@ TEST(ClosingWindows, AreJoinedWithTheirFinalValuesWhicheverSideLags) {
 }
 
 TEST(ClosingWindows, ExpireOnceBothSidesOfTheirJoinHaveClosedThem) {
-  builder flow;
+  builder flow({.watermarks = false});
   const auto count = [&](const char* topic) {
     return flow.stream<text, text>(topic).group_by_key().windowed(tumbling(10ms)).count({.name = topic});
   };
@@ -146,7 +146,7 @@ TEST(ClosingWindows, ExpireOnceBothSidesOfTheirJoinHaveClosedThem) {
 }
 
 TEST(ClosingWindows, AStreamMeetsAFinalResultOnlyOnceItWasSent) {
-  builder flow;
+  builder flow({.watermarks = false});
   flow.stream<text, text>("asks")
       .select_key([](const text& key, const text&) { return windowed<text>{key, 0, 10}; })
       .serialized_with(serde<windowed<text>>{.size_ms = 10}, serde<text>())
@@ -161,7 +161,7 @@ TEST(ClosingWindows, AStreamMeetsAFinalResultOnlyOnceItWasSent) {
 }
 
 TEST(ClosingWindows, ALateRecordDoesNotReopenASuppressedSessionThatTheStoreStillKeeps) {
-  builder flow;
+  builder flow({.watermarks = false});
   const auto grouped = flow.stream<text, text>("in").group_by_key().windowed(sessions(10ms));
   write_rows(grouped.count({.retention_ms = 1'000}).suppress(until_window_closes()), "out");
   topology_driver driver(flow);
@@ -173,7 +173,7 @@ TEST(ClosingWindows, ALateRecordDoesNotReopenASuppressedSessionThatTheStoreStill
 }
 
 TEST(ClosingWindows, OutlastARetentionThatIsTooShort) {
-  builder flow;
+  builder flow({.watermarks = false});
   write_rows(
       flow.stream<text, text>("in").group_by_key().windowed(tumbling(10ms).grace(50ms)).count({.retention_ms = 5}),
       "out");
@@ -183,7 +183,7 @@ TEST(ClosingWindows, OutlastARetentionThatIsTooShort) {
 }
 
 TEST(StreamJoin, KeepsAPartnerUntilTheLastMillisecondOfItsWindow) {
-  builder flow;
+  builder flow({.watermarks = false});
   flow.send_late_records_to("late");
   flow.stream<text, text>("left")
       .join(flow.stream<text, text>("right"), std::plus<text>(), {.before_ms = 10, .after_ms = 0})
@@ -207,7 +207,7 @@ class heartbeat final : public record_processor<text, text> {
 };
 
 TEST(ClosingWindows, OfEventTimeAreNotClosedByAPunctuationOfTheWallClock) {
-  builder flow;
+  builder flow({.watermarks = false});
   const auto event_time = [](const record_view& record, number) { return record.timestamp_ms; };
   const auto beats = flow.stream<text, text>("in", {.timestamp_of = event_time}).process<heartbeat>();
   write_rows(beats.group_by_key().windowed(tumbling(10ms)).count(), "out");
@@ -220,7 +220,7 @@ TEST(ClosingWindows, OfEventTimeAreNotClosedByAPunctuationOfTheWallClock) {
 
 TEST(WindowedJoin, FindsRowsUnderAKeySerdeOfTheProgram) {
   const auto check = [](const auto& windows) {
-    builder flow;
+    builder flow({.watermarks = false});
     const auto count = [&](const char* topic) {
       return flow.stream<text, text>(topic, prefixed_text(), serde<text>()).group_by_key().windowed(windows).count();
     };

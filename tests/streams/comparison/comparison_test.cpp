@@ -8,6 +8,8 @@
 #include <tuple>
 
 #include "streams/state/held_changes.hpp"
+#include "streams/topology/former_layout.hpp"
+#include "streams/topology/step_names.hpp"
 #include "tests/streams/comparison/known_topologies.hpp"
 #include "tests/streams/comparison/recorded_run.hpp"
 
@@ -73,8 +75,9 @@ void compare(const std::filesystem::path& file) {
   const recorded_run run = read_run(file);
   const known_topology* known = find_topology(run.name);
   ASSERT_NE(known, nullptr) << run.name;
-  builder flow;
+  builder flow({.watermarks = false});
   known->build(flow);
+  use_numbered_names(*flow.graph(), is_generated_name);
   EXPECT_EQ(flow.describe(), run.describe);
   streams_testing::topology_driver driver(flow, {.application_id = "cases"});
   for (const auto& [topic, record] : run.input) {

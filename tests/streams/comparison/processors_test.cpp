@@ -40,7 +40,7 @@ class store_user final : public record_processor<text, text> {
 };
 
 void use_store(const store_spec& spec, const std::function<void(text_view&)>& use) {
-  builder flow;
+  builder flow({.watermarks = false});
   flow.add_store(spec);
   flow.stream<text, text>("in").process<store_user>({"s"}, use);
   topology_driver(flow).send<text, text>("in", "k", "v", 1);
@@ -73,7 +73,7 @@ TEST(Processor, MisuseOfAStoreFailsWithAMessage) {
 }
 
 TEST(Processor, ReadsAGlobalStoreButCannotWriteIt) {
-  builder flow;
+  builder flow({.watermarks = false});
   static_cast<void>(flow.global_table<text, text>("table", {.name = "s"}));
   flow.stream<text, text>("in").process<store_user>({}, [](text_view& rows) { rows.put(rows.get("k").value(), "v"); });
   topology_driver driver(flow);
@@ -89,7 +89,7 @@ class greeter final : public record_processor<text, text> {
 };
 
 TEST(Processor, MayForwardInInit) {
-  builder flow;
+  builder flow({.watermarks = false});
   flow.add_store(make_key_value_store("s"));
   flow.stream<text, text>("in").process<greeter>().process<store_user>({"s"},
                                                                        [](text_view& rows) { rows.put("k", "v"); });
@@ -108,7 +108,7 @@ class numberer final : public value_processor<text, text, std::int64_t> {
 };
 
 TEST(ValueProcessor, KeepsTheKeyAndNeedsNoRepartitionTopic) {
-  builder flow;
+  builder flow({.watermarks = false});
   const auto numbers = flow.stream<text, text>("in").process_values<numberer>();
   numbers.to("out");
   static_cast<void>(numbers.group_by_key().count());
@@ -137,7 +137,7 @@ struct label_serde {
 TEST(NamedSerdes, ServeTypesThatHaveNoneOfTheirOwn) {
   const auto to_label = [](const text& value) { return label{value}; };
   const auto both = [](const label& left, const text& right) { return left.name + right; };
-  builder flow;
+  builder flow({.watermarks = false});
   const auto labels = flow.stream<text, text>("in").map_values(to_label);
   const auto other = flow.stream<text, text>("other");
   labels.serialized_with(serde<text>(), label_serde()).join(other, both, within(1s)).to("out");
@@ -160,7 +160,7 @@ TEST(NamedSerdes, ServeTypesThatHaveNoneOfTheirOwn) {
 }
 
 TEST(NamedSerdes, LastThroughStepsThatKeepTheValuesType) {
-  builder flow;
+  builder flow({.watermarks = false});
   flow.stream<text, label>("in", serde<text>(), label_serde())
       .map([](const label& of) { return std::pair(of.name, of); })
       .join(flow.table<text, text>("table"), [](const label& of, const text& row) { return label{of.name + row}; })

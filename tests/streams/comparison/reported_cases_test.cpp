@@ -49,7 +49,7 @@ void join_customers(builder& flow, const table<text, text>& orders) {
 
 /// KAFKA-16394, KAFKA-16407 and KAFKA-16434.
 TEST(ForeignKeyReports, AForeignKeyChangesToAndFromNull) {
-  builder flow;
+  builder flow({.watermarks = false});
   join_customers(flow, flow.table<text, text>("orders"));
   topology_driver driver(flow);
   put(driver, "customers", "a", "Ann");
@@ -67,7 +67,7 @@ TEST(ForeignKeyReports, AForeignKeyChangesToAndFromNull) {
 TEST(ForeignKeyReports, TheUpdateAfterASkippedRowIsJoined) {
   for (const std::optional<text>& next : std::vector<std::optional<text>>{"b2", "x2", "-2", std::nullopt}) {
     SCOPED_TRACE(next.value_or("deletion"));
-    builder flow;
+    builder flow({.watermarks = false});
     join_customers(flow, flow.table<text, text>("orders"));
     std::vector<std::int64_t> skipped;
     topology_driver driver(flow, {.on_error = [&](const failed_record& record) {
@@ -94,7 +94,7 @@ TEST(ForeignKeyReports, TheUpdateAfterASkippedRowIsJoined) {
 }
 
 TEST(ForeignKeyReports, TheInitialValueOfAnAggregateNeedsNoForeignKey) {
-  builder flow;
+  builder flow({.watermarks = false});
   const auto append = [](text& order, const text& part) { order += part; };
   join_customers(flow, flow.stream<text, text>("parts").group_by_key().aggregate(text(), append));
   topology_driver driver(flow);
@@ -105,7 +105,7 @@ TEST(ForeignKeyReports, TheInitialValueOfAnAggregateNeedsNoForeignKey) {
 
 /// KIP-889 and KIP-923: an order gets the price of its own time, even if that price comes later.
 TEST(VersionedReports, WaitingRecordsMeetLatePricesAndDeletionsAfterARestart) {
-  builder flow;
+  builder flow({.watermarks = false});
   const auto price = [](const text& order, const text* cents) { return order + (cents != nullptr ? *cents : "?"); };
   flow.stream<text, text>("orders")
       .left_join(flow.table<text, text>("prices", {.history_ms = 100}), price, join_grace(50ms))
@@ -124,7 +124,7 @@ TEST(VersionedReports, WaitingRecordsMeetLatePricesAndDeletionsAfterARestart) {
 }
 
 text pattern_mistake(const text& pattern) {
-  builder flow;
+  builder flow({.watermarks = false});
   flow.stream_matching<text, text>(pattern).to("out");
   const result<void> checked = flow.graph()->check();
   return checked ? "" : checked.error().message;
@@ -142,7 +142,7 @@ TEST(PatternReports, JavaSyntaxIsAcceptedWithoutBackReferences) {
 }
 
 TEST(ReportedCases, ASuppressedTableTakesBackTheRowThatItSentLast) {
-  builder flow;
+  builder flow({.watermarks = false});
   static_cast<void>(flow.table<text, text>("in")
                         .suppress(until_time_limit(10ms))
                         .group_by([](const text& value) { return std::pair(text("all"), value); })
@@ -164,7 +164,7 @@ struct trimmed_text {
 };
 
 TEST(ReportedCases, ATableThatIsRestoredFromItsTopicHoldsKeysAsItsSerdeWritesThem) {
-  builder flow;
+  builder flow({.watermarks = false});
   static_cast<void>(flow.table<text, text>("in", trimmed_text(), serde<text>(), {.name = "rows"}));
   flow.optimize();
   topology_driver driver(flow);

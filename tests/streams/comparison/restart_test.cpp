@@ -12,7 +12,7 @@ using ::testing::IsEmpty;
 using text_result = streams_testing::typed_record<std::string, std::string>;
 
 TEST(StreamsRestart, KeepsRecordsThatWaitForAPartner) {
-  builder flow;
+  builder flow({.watermarks = false});
   const auto orders = flow.stream<std::string, std::string>("orders");
   orders
       .left_join(
@@ -38,7 +38,7 @@ TEST(StreamsRestart, KeepsRecordsThatWaitForAPartner) {
 
 TEST(StreamsRestart, KeepsResultsThatWaitForTheirWindowToClose) {
   using count_result = streams_testing::typed_record<windowed<std::string>, std::int64_t>;
-  builder flow;
+  builder flow({.watermarks = false});
   flow.stream<std::string, std::string>("clicks")
       .group_by_key()
       .windowed(tumbling(milliseconds(100)))
@@ -58,7 +58,7 @@ TEST(StreamsRestart, KeepsResultsThatWaitForTheirWindowToClose) {
 }
 
 TEST(StreamsRestart, KeepsClosedWindowsClosed) {
-  builder flow;
+  builder flow({.watermarks = false});
   const auto clicks = flow.stream<std::string, std::string>("clicks").group_by_key();
   clicks.windowed(tumbling(milliseconds(100))).count().to_stream().to("out");
   clicks.windowed(sliding(milliseconds(100))).count().to_stream().to("out");

@@ -108,7 +108,7 @@ class SkippedRows : public ::testing::Test {
     return flow_.table<text, text>("other");
   }
 
-  builder flow_;
+  builder flow_{{.watermarks = false}};
   table<text, text> in_ = flow_.table<text, text>("in");
   bool has_other_ = false;
   int skipped_ = 0;

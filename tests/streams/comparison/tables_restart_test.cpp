@@ -12,7 +12,7 @@ void replay_with_restarts(const known_topology& known) {
   SCOPED_TRACE(known.name);
   const recorded_run run =
       read_run(std::filesystem::path(__FILE__).parent_path() / "runs" / (std::string(known.name) + ".txt"));
-  builder flow;
+  builder flow({.watermarks = false});
   known.build(flow);
   streams_testing::topology_driver driver(flow, {.application_id = "cases"});
   std::size_t sent = 0;

@@ -40,7 +40,7 @@ text scripted_foreign_key(const text& value, char letter) {
 
 /// The left table is L. The right one is R, or L again.
 builder scripted_join(join_kind kind, char right_letter = 'R') {
-  builder flow;
+  builder flow({.watermarks = false});
   const auto updates = read(flow, "script").process<update_script>();
   const auto left = scripted_table(updates, 'L');
   const auto right = right_letter == 'L' ? left : scripted_table(updates, right_letter);
@@ -125,7 +125,7 @@ TEST(ForeignKeyJoin, DeletesAResultWhoseDeletingResponseWasStale) {
 }
 
 TEST(ForeignKeyJoin, TellsAnEmptyRightValueFromAMissingRow) {
-  builder flow;
+  builder flow({.watermarks = false});
   const auto left = flow.table<text, text>("left");
   left.join(flow.table<text, text>("right"), first_letter, plus).to_stream().to("out");
   topology_driver driver(flow);
@@ -143,7 +143,7 @@ struct unpadding_serde {
 };
 
 TEST(ForeignKeyJoin, MatchesRowsThatChangeTheirBytesInTheStore) {
-  builder flow;
+  builder flow({.watermarks = false});
   flow.table<std::string, std::string>("left", serde<std::string>(), unpadding_serde())
       .join(
           flow.table<std::string, std::string>("right"), [](const std::string&) { return std::string("a"); },
@@ -157,7 +157,7 @@ TEST(ForeignKeyJoin, MatchesRowsThatChangeTheirBytesInTheStore) {
 }
 
 TEST(ForeignKeyJoin, RefusesLeftRowsThatChangeAtEachRead) {
-  builder flow;
+  builder flow({.watermarks = false});
   const auto calls = std::make_shared<int>(0);
   flow.table<text, text>("left")
       .map_values([calls](const text& value) { return text(value.value() + std::to_string(++*calls)); })
@@ -170,7 +170,7 @@ TEST(ForeignKeyJoin, RefusesLeftRowsThatChangeAtEachRead) {
 }
 
 TEST(ForeignKeyJoin, PartitionsEachTopicLikeTheTableThatReadsIt) {
-  builder flow;
+  builder flow({.watermarks = false});
   const auto orders = flow.table<text, text>("orders", {.name = "orders"});
   const auto joined =
       orders.join(flow.table<text, text>("customers", {.name = "customers"}), first_letter, plus, {.step = "a"})
@@ -196,7 +196,7 @@ TEST(ForeignKeyJoin, PartitionsEachTopicLikeTheTableThatReadsIt) {
 }
 
 TEST(VersionedTable, KeepsItsOwnChangelogWhenOptimized) {
-  builder flow;
+  builder flow({.watermarks = false});
   static_cast<void>(flow.table<text, text>("prices", {.name = "prices", .history_ms = 100}));
   flow.optimize();
   const auto plan = plan_application(flow.graph(), "app", {{"prices", 1}});
@@ -207,7 +207,7 @@ TEST(VersionedTable, KeepsItsOwnChangelogWhenOptimized) {
 }
 
 TEST(VersionedTable, GraceKeepsEqualRecordsAndTheirHeadersOverARestart) {
-  builder flow;
+  builder flow({.watermarks = false});
   const auto left = read(flow, "left");
   left.left_join(flow.table<text, text>("right", {.history_ms = 1'000}), plus,
                  join_grace(std::chrono::milliseconds(100)))
@@ -228,7 +228,7 @@ TEST(VersionedTable, GraceKeepsEqualRecordsAndTheirHeadersOverARestart) {
 
 TEST(VersionedTable, InvalidCombinationsAreRefused) {
   using std::chrono::milliseconds;
-  builder flow;
+  builder flow({.watermarks = false});
   const auto events = read(flow, "events");
   const auto versions = flow.table<text, text>("versions", {.history_ms = 100});
   const auto plain = flow.table<text, text>("plain");

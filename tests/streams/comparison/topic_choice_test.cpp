@@ -12,7 +12,7 @@ using ::testing::ElementsAre;
 using ::testing::HasSubstr;
 
 TEST(TopicPerRecord, ARecordWithoutAValidTopicGoesToTheWriteHandler) {
-  builder flow;
+  builder flow({.watermarks = false});
   flow.stream<std::string, std::string>("in").to_topic_of([](const std::string& value) {
     if (value == "throw") throw std::runtime_error("no idea");
     return value;
@@ -31,7 +31,7 @@ TEST(TopicPerRecord, ARecordWithoutAValidTopicGoesToTheWriteHandler) {
 }
 
 TEST(TopicPerRecord, AFunctionThatTakesAnOptionalRoutesNullValues) {
-  builder flow;
+  builder flow({.watermarks = false});
   flow.stream<std::string, std::string>("in").to_topic_of(
       [](const std::optional<std::string>& value) { return value ? std::string_view(*value) : "deleted"; },
       serde<std::string>{}, serde<std::string>{});

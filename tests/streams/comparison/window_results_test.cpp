@@ -50,7 +50,7 @@ void count_one(std::int64_t& sum, const std::string&) {
 template <typename Key, typename Windows>
 void expect_last_updates(const Windows& windows, const serde<Key>& keys, std::int64_t wait_ms,
                          std::int64_t retention_ms) {
-  builder flow;
+  builder flow({.watermarks = false});
   const words in = read_words(flow);
   in.windowed(windows).count({.retention_ms = retention_ms}).to_stream().to("updates");
   in.windowed(windows).emit_on_close().count().to_stream().to("final");
@@ -100,7 +100,7 @@ TEST(EmitOnClose, SessionsGiveTheirLastUpdateOnceAcrossRestartsAndLeapsOfTime) {
 }
 
 TEST(EmitOnClose, ALateRecordDoesNotReopenASessionThatTheStoreStillKeeps) {
-  builder flow;
+  builder flow({.watermarks = false});
   read_words(flow).windowed(sessions(10ms)).emit_on_close().count({.retention_ms = 1'000}).to_stream().to("out");
   topology_driver driver(flow);
   send(driver, "a", 100);
@@ -114,7 +114,7 @@ TEST(EmitOnClose, ALateRecordDoesNotReopenASessionThatTheStoreStillKeeps) {
 }
 
 TEST(EmitOnClose, ASkippedRecordStillSendsTheResultsThatItCloses) {
-  builder flow;
+  builder flow({.watermarks = false});
   const auto add = [](std::int64_t& sum, const std::string& key, const std::string&) {
     if (key == "bad") throw std::runtime_error("refused");
     ++sum;
@@ -128,7 +128,7 @@ TEST(EmitOnClose, ASkippedRecordStillSendsTheResultsThatItCloses) {
 }
 
 TEST(EmitOnClose, AResultThatCannotBeReadStopsTheTaskWhateverTheHandlerSays) {
-  builder flow;
+  builder flow({.watermarks = false});
   read_words(flow).windowed(tumbling(10ms)).emit_on_close().count({.name = "s"}).to_stream().to("out");
   topology_driver driver(flow, {.on_error = [](const failed_record&) { return on_error::skip; }});
   send(driver, "a", 1);
@@ -138,7 +138,7 @@ TEST(EmitOnClose, AResultThatCannotBeReadStopsTheTaskWhateverTheHandlerSays) {
 }
 
 TEST(WindowedCogroup, AStreamThatLagsDoesNotStartAnExpiredAggregateAgain) {
-  builder flow;
+  builder flow({.watermarks = false});
   read_words(flow)
       .cogroup<std::int64_t>(count_one)
       .cogroup(read_words(flow, "slow"), count_one)
@@ -159,7 +159,7 @@ TEST(WindowedCogroup, AStreamThatLagsDoesNotStartAnExpiredAggregateAgain) {
 }
 
 TEST(WindowedCogroup, WithTimePerInputKeepsARecordThatIsLateOnlyForTheOtherStream) {
-  builder flow;
+  builder flow({.watermarks = false});
   read_words(flow)
       .cogroup<std::int64_t>(count_one)
       .cogroup(read_words(flow, "right"), count_one)
@@ -181,7 +181,7 @@ TEST(WindowedCogroup, WithTimePerInputKeepsARecordThatIsLateOnlyForTheOtherStrea
 
 TEST(FinalResult, ThatFailsIsItsOwnDeadLetter) {
   for (const bool is_suppressed : {false, true}) {
-    builder flow;
+    builder flow({.watermarks = false});
     const auto windows = read_words(flow).windowed(tumbling(10ms));
     const auto counts = is_suppressed ? windows.count().suppress(until_window_closes(), "s")
                                       : windows.emit_on_close().count({.name = "s-store"});
@@ -208,7 +208,7 @@ TEST(FinalResult, ThatFailsIsItsOwnDeadLetter) {
 
 TEST(UnmatchedRecord, ThatFailsIsItsOwnDeadLetterAndHoldsUpNoOther) {
   using text = std::string;
-  builder flow;
+  builder flow({.watermarks = false});
   const auto alone = [](const text& left, const text*) {
     return left == "bad" ? throw std::runtime_error("no") : left;
   };
@@ -225,7 +225,7 @@ TEST(UnmatchedRecord, ThatFailsIsItsOwnDeadLetterAndHoldsUpNoOther) {
 
 TEST(UnlimitedWindow, EndsAtTheHighestTimeAndKeepsItsAggregateForEver) {
   constexpr std::int64_t highest = std::numeric_limits<std::int64_t>::max();
-  builder flow;
+  builder flow({.watermarks = false});
   read_words(flow).windowed(unlimited(100ms)).count().to_stream().to("out");
   topology_driver driver(flow);
   send(driver, "a", 99);
@@ -237,8 +237,8 @@ TEST(UnlimitedWindow, EndsAtTheHighestTimeAndKeepsItsAggregateForEver) {
 }
 
 TEST(WindowMistakes, AreRefusedWithASentence) {
-  builder flow;
-  builder other;
+  builder flow({.watermarks = false});
+  builder other({.watermarks = false});
   const words in = read_words(flow);
   static_cast<void>(in.windowed(tumbling(10ms).grace(5ms)).emit_on_close().count({.name = "a", .retention_ms = 14}));
   static_cast<void>(

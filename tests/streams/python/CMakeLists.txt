@@ -6,7 +6,7 @@ set(common NEEDS python_binding
            ENVIRONMENT PYTHONPATH=${PROJECT_BINARY_DIR}/python:${PROJECT_SOURCE_DIR}/testing/python:${PROJECT_SOURCE_DIR})
 moldau_test(streams.python KIND unit ${common} UNITTEST test_recorded_runs test_values test_steps test_example.Page
             test_keys test_time test_python_steps test_results test_rows test_state_types test_fingerprints
-            test_edition_values)
+            test_plain_values)
 moldau_test(streams.python_libraries KIND unit SLOW ${common} PYTHON with_libraries.py TIMEOUT 600)
 moldau_test(streams.python_types KIND unit SLOW ${common} UNITTEST test_types TIMEOUT 600)
 list(APPEND common PROGRAM TIMEOUT 600)

@@ -57,7 +57,7 @@ def passed_on(annotation, data):
 
 
 def stored(annotation, data):
-    return ms.Json(annotation)._lossless(True).decode(data)
+    return ms.Json(annotation)._lossless().decode(data)
 
 
 class Annotations(unittest.TestCase):

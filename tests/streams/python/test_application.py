@@ -3,6 +3,7 @@
 import contextlib
 import json
 import threading
+import time
 import unittest
 from dataclasses import dataclass
 from datetime import timedelta
@@ -14,6 +15,7 @@ from testbed.ports import free_ports
 from testbed.waiting import wait_until
 
 MINUTE = timedelta(minutes=1)
+MINUTES = ms.tumbling(MINUTE, grace=timedelta(0))
 PAYMENT = {"type": "record", "name": "Payment", "fields": [
     {"name": "id", "type": "long"}, {"name": "note", "type": ["null", "string"]},
     {"name": "amount", "type": {"type": "bytes", "logicalType": "decimal", "precision": 30, "scale": 2}}]}
@@ -52,7 +54,7 @@ class Applications(ClusterCase):
 
         grouped = flow.stream(words, timestamp_of=lambda _: 90_000).group_by(ms.field())
         grouped.count("counts").to_stream().peek(note_thread).left_join(known, lambda count, name: count)
-        grouped.windowed(ms.tumbling(MINUTE)).count("minutes")
+        grouped.windowed(MINUTES).count("minutes")
         self.write([f"word{number % 20}" for number in range(2000)], words)
         self.write(["word1"], names)
         with self.assertLogs("moldau.streams", "INFO") as logs:
@@ -88,6 +90,34 @@ class Applications(ClusterCase):
                 self.assertEqual(app.state, "failed")
             self.assertEqual(self.read(), expected)
 
+    def test_one_option_sends_every_bad_record_to_a_new_topic(self):
+        flow = ms.Builder()
+        flow.stream(self.input).map_values(lambda number: 2 // number).to(self.output)
+        self.tool("produce", self.input, stdin="1\n0\nno JSON\n2\n")
+        with self.assertLogs("moldau.streams", "ERROR"), self.assertRaisesRegex(ms.StreamsError, "on_bad_record"):
+            self.application(flow).run()
+        with self.assertLogs("moldau.streams", "WARNING"), self.application(flow, on_bad_record=ms.OnError.DEAD_LETTER):
+            wait_until("the good records are written", lambda: self.read() == [2, 1])
+        self.assertEqual(self.tool("consume", f"dlq.{self.name}", "-e", "-f", "%s\\n"), "0\nno JSON\n")
+
+    def test_a_step_that_outlasts_its_transaction_is_made_once(self):
+        calls = []
+
+        def call_service(seconds):
+            calls.append(seconds)
+            time.sleep(seconds)
+            return seconds + 1
+
+        flow = ms.Builder()
+        results = flow.stream(self.input).select_key(lambda _: "k").repartition().map_values(call_service)
+        results.group_by_key().sum(store="s").to_stream().to(self.output)
+        # The first result opens a transaction.
+        self.write([0, 3, 0])
+        with self.application(flow, properties={"transaction.timeout.ms": 2000}) as app:
+            wait_until("all results are committed", lambda: self.read() == [1, 5, 6])
+            self.assertEqual(app.store("s").find("k"), 6)
+        self.assertEqual(calls, [0, 3, 0])
+
     def test_a_function_may_call_its_application(self):
         outcomes = []
 
@@ -121,7 +151,8 @@ class Applications(ClusterCase):
         flow = ms.Builder()
         flow.stream(self.input).group_by(ms.field("k")).sum("n", "sums").to_stream().to(self.output)
         self.write([{"k": "hot", "n": 1}] * 1000)
-        with self.application(flow, record_cache_bytes=1 << 20, commit_interval=10 * MINUTE) as app:
+        with self.application(flow, guarantee="at_least_once", record_cache_bytes=1 << 20,
+                              commit_interval=10 * MINUTE) as app:
             until_answer(lambda: app.store("sums").find("hot"), 1000)
             self.assertEqual(self.read(), [])
         self.assertEqual(self.read(), [1000])
@@ -132,35 +163,33 @@ class Applications(ClusterCase):
         flow.use_watermarks(idle=MINUTE)
         by_shop = flow.stream(orders, timestamp_of=ms.field()).select_key(lambda _: "shop").repartition()
         batched = by_shop.map_batches(list, size=1000, wait=timedelta(seconds=3))
-        batched.group_by_key().windowed(ms.tumbling(MINUTE)).count().to_stream().to(self.output, value=ms.JSON)
+        batched.group_by_key().windowed(MINUTES).count().to_stream().to(self.output, value=ms.JSON)
         for partition in range(3):
             self.tool("produce", orders, "--partition", str(partition), stdin="".join(f"{n * 60_000}\n" for n in range(10)))
         with self.application(flow) as app:
             wait_until("each order is counted or late", lambda: len(self.read()) + app.metrics().dropped == 30)
         self.assertEqual(sorted(self.read()), [1] * 10 + [2] * 10 + [3] * 10)
 
-    def test_watermarks_wait_for_the_unmatched_records_of_a_quiet_task(self):
+    def test_the_unmatched_records_of_a_quiet_task_follow_the_time_of_the_other_partitions(self):
         orders, payments = self.topic("orders", 2), self.topic("payments", 2)
         flow = ms.Builder()
         flow.use_watermarks(idle=timedelta(seconds=1))
         unpaid = flow.stream(orders, timestamp_of=ms.field()).left_join(flow.stream(payments), lambda order, _: order,
-                                                                        ms.within(timedelta(seconds=1)))
-        unpaid.group_by(lambda _: "all").windowed(ms.tumbling(MINUTE)).count().to_stream().to(self.output, value=ms.JSON)
+                                                                        ms.within(timedelta(seconds=1), grace=timedelta(0)))
+        unpaid.group_by(lambda _: "all").windowed(MINUTES).count().to_stream().to(self.output, value=ms.JSON)
 
         def order(partition, *times_ms):
+            # The join's repartition topic puts these keys into the same partitions.
+            key = "ad"[partition]
             self.tool("produce", orders, "--json", "--partition", str(partition),
-                      stdin="".join(json.dumps({"key": "k", "value": str(each)}) + "\n" for each in times_ms))
+                      stdin="".join(json.dumps({"key": key, "value": str(each)}) + "\n" for each in times_ms))
 
         order(0, 0)
         order(1, 0, 100_000, 200_000)
         with self.application(flow) as app:
-            wait_until("the busy task's orders are counted", lambda: len(self.read()) == 2)
-            # The quiet task must outlast its idle time.
-            self.assertFalse(app.wait(timedelta(seconds=3)))
+            wait_until("each expired order is counted or late", lambda: len(self.read()) + app.metrics().dropped == 3)
             self.assertRaisesRegex(TypeError, "timedelta, not 32", app.wait, 32)
-            order(0, 200_000)
-            wait_until("its order is counted or late", lambda: len(self.read()) + app.metrics().dropped == 3)
-        self.assertEqual(self.read(), [1, 1, 2])
+        self.assertEqual(sorted(self.read()), [1, 1, 2])
 
     def test_a_join_with_a_grace_period_waits_for_the_watermarks_of_its_table(self):
         prices = self.topic("prices")
@@ -173,7 +202,7 @@ class Applications(ClusterCase):
         self.tool("produce", self.input, "--json",
                   stdin="".join(json.dumps({"key": "k", "value": str(each)}) + "\n" for each in (1000, 5000)))
         with self.application(flow) as app:
-            wait_until("the orders are read", lambda: app.metrics().processed == 2)
+            wait_until("the orders have passed their repartition topic", lambda: app.metrics().processed == 4)
             self.write([900, 4000], prices)
             wait_until("the first order is joined", self.read)
         self.assertEqual(self.read(), [[900]])

@@ -138,7 +138,8 @@ class ChangedPrograms(ClusterCase):
     def test_the_slow_results_of_one_window_are_committed_in_parts_and_continue_on_an_empty_disk(self):
         def closing(look):
             return lambda stream: (stream.flat_map(lambda keys: [(str(key), 1) for key in range(keys)]).group_by_key()
-                                   .windowed(ms.tumbling(timedelta(milliseconds=1))).emit_on_close().count("s")
+                                   .windowed(ms.tumbling(timedelta(milliseconds=1), grace=timedelta(0)))
+                                   .emit_on_close().count("s")
                                    .to_stream().map_values(lambda key, _: look(int(key.key))).to(self.output))
 
         calls = []

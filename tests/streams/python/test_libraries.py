@@ -149,13 +149,12 @@ class Libraries(unittest.TestCase):
         self.assertEqual(ms.Json(tuple[int, float]).encode((numpy.int32(1), numpy.float32(0.5))), b"[1,0.5]")
 
 
-class EditionNumbers(unittest.TestCase):
+class JsonNumbers(unittest.TestCase):
     def test_pydantic_keeps_the_digits_of_a_number_that_counts_as_a_float(self):
         class Reading(pydantic.BaseModel):
             rough: float
             exact: Decimal
 
-        ms.Builder(edition=2027)
         number = ms.JSON.decode(b"0.12345678901234567890")
         reading = Reading(rough=number, exact=number)
         self.assertIs(type(reading.rough), float)

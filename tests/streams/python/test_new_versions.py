@@ -1,4 +1,4 @@
-"""New versions of a program of edition 2027: changed steps, added joins and added partitions."""
+"""New versions of a program: changed steps, added joins and added partitions."""
 
 import json
 import operator
@@ -14,10 +14,9 @@ KEYS = [f"k{n}" for n in range(12)]
 
 
 class NewVersions(ClusterCase):
-    def application(self, build, edition=2027, **options):
-        flow = ms.Builder(edition=edition, **options)
-        if edition:
-            flow.use_watermarks(timedelta(milliseconds=200))
+    def application(self, build):
+        flow = ms.Builder()
+        flow.use_watermarks(timedelta(milliseconds=200))
         build(flow).to_stream().to(self.output, value=ms.JSON)
         return ms.Application(flow, self.name, self.cluster.bootstrap_servers, state_dir=self.folder)
 
@@ -31,8 +30,8 @@ class NewVersions(ClusterCase):
         lines = self.tool("-X", "isolation.level=read_committed", "consume", self.output, "-e", "-f", "%k %s\\n")
         return {key: json.loads(value) for key, value in map(str.split, lines.splitlines())}
 
-    def run_until(self, build, expected, **options):
-        with self.application(build, **options) as app:
+    def run_until(self, build, expected):
+        with self.application(build) as app:
             wait_until(f"the results are {expected}", lambda: app.wait(timedelta(0)) or self.results() == expected)
             self.assertEqual({key: app.store("s").find(key) for key in expected}, expected)
 
@@ -60,20 +59,6 @@ class NewVersions(ClusterCase):
         self.send(self.input, 2)
         self.run_until(self.summing(1, store, **positive), {"all": 24})
         self.refusal(self.summing(2, store, **positive))
-
-    def test_without_an_edition_changed_steps_are_a_warning(self):
-        self.send(self.input, 1)
-        self.run_until(self.summing(1), {"all": 12}, edition=None)
-        with self.assertLogs("moldau.streams", "WARNING") as logs:
-            self.application(self.summing(2), edition=None).start().close()
-        self.assertIn("steps before store s have changed", logs.output[0])
-
-    def test_the_refusal_of_stale_stores_has_a_setting_of_its_own(self):
-        self.send(self.input, 1)
-        self.run_until(self.summing(1), {"all": 12})
-        with self.assertLogs("moldau.streams", "WARNING") as logs:
-            self.application(self.summing(2), refuse_stale_stores=False).start().close()
-        self.assertIn("steps before store s have changed", logs.output[0])
 
     def test_another_key_field_before_a_streams_state_is_refused(self):
         def counting(stream):
@@ -115,13 +100,6 @@ class NewVersions(ClusterCase):
             self.send(second, value)
             self.run_until(self.copying(second), dict.fromkeys(KEYS, value))
         self.refusal(self.copying(self.input), "store s has the rows of another topic")
-
-    def test_without_an_edition_a_tables_other_topic_is_a_warning(self):
-        self.send(self.input, 1)
-        self.run_until(self.copying(self.input), dict.fromkeys(KEYS, 1), edition=None)
-        with self.assertLogs("moldau.streams", "WARNING") as logs:
-            self.application(self.copying(self.topic("second")), edition=None).start().close()
-        self.assertIn("store s has the rows of another topic", logs.output[0])
 
     def test_a_joined_tables_recreated_topic_is_refused_but_the_stream_may_change_its_topic(self):
         def joining(source):
@@ -206,7 +184,7 @@ class NewVersions(ClusterCase):
             self.send(source, 1, 3)
             self.run_until(counting(*tables), dict.fromkeys(KEYS, count))
 
-    def test_a_join_is_added_beside_windows_by_the_advice_or_behind_an_earlier_join(self):
+    def test_a_join_is_added_beside_windows_after_a_repartition_or_behind_an_earlier_join(self):
         def counting(join):
             def build(flow):
                 records = flow.stream(source)
@@ -228,9 +206,8 @@ class NewVersions(ClusterCase):
         self.send(wide, 0, 4)
         self.send(source, 1, 3)
         self.run_until(counting(lambda _, records: records), dict.fromkeys(KEYS, 1))
-        self.assertRaisesRegex(ms.StreamsError, "repartition_joins=False", self.application(counting(one)).start)
         self.send(source, 1, 3)
-        self.run_until(counting(beside), dict.fromkeys(KEYS, 2), repartition_joins=False)
+        self.run_until(counting(beside), dict.fromkeys(KEYS, 2))
 
         self.name += "-joined"
         self.output = self.topic("out")

@@ -28,6 +28,12 @@ def by_key(records):
     return sorted(records, key=lambda record: record.key)
 
 
+def derived_names(theirs, ours):
+    """The names that stores and topics have here, where Kafka Streams numbers them."""
+    pairs = zip(*(re.findall(r"[\w-]+", description) for description in (theirs, ours)))
+    return {their: our for their, our in pairs if re.search(r"-\d{10}", their) and not re.search(r"-\d{10}", our)}
+
+
 class RecordedRuns(unittest.TestCase):
     maxDiff = 2000
 
@@ -43,17 +49,27 @@ class RecordedRuns(unittest.TestCase):
                 expected[kind, words[0]].append(record_of(*words[1:]))
         self.assertIn("out", {kind for kind, _ in expected})
 
-        flow = ms.Builder(value=ms.TEXT)
+        flow = ms.Builder(value=ms.TEXT, watermarks=False)
         if result := TOPOLOGIES[run.stem](flow):
-            (result.to_stream() if isinstance(result, ms.Table) else result).to("out")
-        self.assertEqual(flow.describe(), "\n".join(description))
+            # Kafka Streams has written its counts in binary.
+            has_numbers = any(each.value and each.value[0] == 0 for each in expected["out", "out"])
+            results = result.to_stream() if isinstance(result, ms.Table) else result
+            results.to("out", value=ms.INT64 if has_numbers else None)
+        renamed = derived_names("\n".join(description), flow.describe())
+
+        def rename(text):
+            for their, our in renamed.items():
+                text = text.replace(their, our)
+            return text
+
+        self.assertEqual(flow.describe(), rename("\n".join(description)))
         driver = ms.TopologyDriver(flow, application_id="cases")
         for topic, record in inputs:
             driver.advance_wall_clock(timedelta(seconds=1))
             driver.send_bytes(topic, record.key, record.value, record.timestamp_ms)
 
         for (kind, name), theirs in expected.items():
-            ours = driver.rows(name, **RAW) if kind == "row" else driver.take(name, **RAW)
+            ours = driver.rows(rename(name), **RAW) if kind == "row" else driver.take(rename(name), **RAW)
             if kind == "row" and theirs[0].timestamp_ms < 0:
                 ours = [row._replace(timestamp_ms=-1) for row in ours]
             # Kafka Streams writes a suppression's changelog in the order of a hash table.

@@ -61,7 +61,7 @@ class ReleasedState(unittest.TestCase):
     def test_canonical_keys_go_on_after_a_tool_has_set_the_offsets(self):
         self.tool("streams", "reset", "app", "--execute")
         for visits in (1, 2):
-            with program.application(self.node, self.folder, program.build()) as app:
+            with program.application(self.node, self.folder, program.build(grace=timedelta(0))) as app:
                 for store in ("as-written", "rewritten", "typed", "windows"):
                     until_answer(lambda: [row.value for row in app.store(store).range()], [visits] * len(program.USERS))
             self.erase_commit_metadata()

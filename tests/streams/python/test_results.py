@@ -1,6 +1,5 @@
 """A step's results have the same types and values, whichever way they take."""
 
-import json
 import math
 import random
 import unittest
@@ -66,11 +65,11 @@ class Results(unittest.TestCase):
             results(lambda stream: stream.group_by_key().aggregate([math.inf], lambda same, _: same).to_stream(), [b"1"])
 
     def test_a_library_that_refuses_decimals_leads_to_advice_that_works(self):
-        def dumped(stream):
-            return stream.map_values(lambda value: json.dumps(value))
+        def as_duration(stream):
+            return stream.map_values(lambda value: str(timedelta(minutes=value)))
 
-        self.assertRaisesRegex(ms.StreamsError, r"value=Json\(floats=True\)", results, dumped, [b"[2.5]"])
-        self.assertEqual(results(dumped, [b"[2.5]"], value=ms.Json(floats=True)), ["[2.5]"])
+        self.assertRaisesRegex(ms.StreamsError, r"value=Json\(floats=True\)", results, as_duration, [b"2.5"])
+        self.assertEqual(results(as_duration, [b"2.5"], value=ms.Json(floats=True)), ["0:02:30"])
 
     def test_a_batch_without_results_is_told_to_return_its_argument(self):
         with self.assertRaisesRegex(ms.StreamsError, "return its argument"):

@@ -28,7 +28,8 @@ class StalledWriter(ClusterCase):
         flow.use_watermarks(timedelta(seconds=1))
         seconds = flow.stream(events, timestamp_of=lambda second: start_ms + second * 1000).peek(stall)
         joined = seconds.repartition("r", partitions=1).join(flow.table(rows, load_first=True), lambda second, _: second)
-        counts = joined.group_by_key().windowed(ms.tumbling(timedelta(minutes=1))).emit_on_close().count("s")
+        minutes = ms.tumbling(timedelta(minutes=1), grace=timedelta(0))
+        counts = joined.group_by_key().windowed(minutes).emit_on_close().count("s")
         counts.to_stream().to(self.output, value=ms.JSON)
         write(0, 0, 60)
         # Each task has a thread of its own.

@@ -13,14 +13,6 @@ class Status(enum.StrEnum):
     OPEN = "open"
 
 
-class Level(enum.IntEnum):
-    HIGH = 3
-
-
-class Colour(str, enum.Enum):  # noqa: UP042 (its str() is its name, not its value)
-    RED = "red"
-
-
 class Point(NamedTuple):
     x: int
 
@@ -33,7 +25,7 @@ def with_types(value):
     return Decimal if isinstance(value, Decimal) else type(value), value
 
 
-def store_and_read(value, first=0, serde=None, edition=2027):
+def store_and_read(value, first=0, serde=None):
     """Returns the state that `map_with_state` and `aggregate` get after a restart, and the aggregate's first result."""
     seen = []
 
@@ -41,7 +33,7 @@ def store_and_read(value, first=0, serde=None, edition=2027):
         seen.append(state)
         return value
 
-    flow = ms.Builder(edition=edition, watermarks=False)
+    flow = ms.Builder(watermarks=False)
     records = flow.stream("in")
     records.map_with_state(first, lambda state, record: (keep(state, record), 0), "a", state=serde)
     totals = records.group_by_key().aggregate(first, keep, "b", value=serde)
@@ -78,51 +70,49 @@ class StateTypes(unittest.TestCase):
         self.assertIs(store_and_read(Status.OPEN, Status.OPEN)[0][0], Status.OPEN)
         self.assertEqual(store_and_read([Point(1)], serde=ms.Json(allow_loss=True))[0], [[[1]]] * 2)
 
-    def test_without_the_edition_subclasses_lose_their_type_with_one_warning(self):
-        for value, plain in [(Colour.RED, "red"), ({"level": Level.HIGH}, {"level": 3}), ([Point(1)], [(1,)])]:
-            with self.subTest(value), self.assertLogs("moldau.streams", "WARNING") as logs:
-                states, written = store_and_read(value, edition=None)
-                self.assertEqual([with_types(each) for each in states], [with_types(plain)] * 2)
-                self.assertEqual(written, ms.JSON.encode(plain))
-                self.assertEqual(len([line for line in logs.output if "back as a plain" in line]), 1)
 
-    def test_without_the_edition_a_state_may_leave_the_enum_of_its_first_value(self):
-        self.assertEqual(store_and_read("lost", Status.OPEN, edition=None)[0], ["lost"] * 2)
-
-
-class Edition(unittest.TestCase):
-    def test_windows_must_state_their_grace(self):
-        def start(windows, **options):
-            flow = ms.Builder(**options)
+class Defaults(unittest.TestCase):
+    def test_the_driver_warns_of_a_window_that_a_new_application_would_refuse(self):
+        def start(windows):
+            flow = ms.Builder()
             flow.stream("in").group_by_key().windowed(windows).count("s")
             ms.TopologyDriver(flow)
 
         minute = timedelta(minutes=1)
         for windows in (ms.tumbling(minute), ms.hopping(minute, minute), ms.sliding(minute), ms.sessions(minute)):
-            with self.assertRaisesRegex(Exception, r"add grace=timedelta"):
-                start(windows, edition=2027)
-            start(windows, edition=2027, require_grace=False)
-        start(ms.tumbling(minute, grace=timedelta(0)), edition=2027)
-        start(ms.unlimited(), edition=2027)
+            with self.assertLogs("moldau.streams", "WARNING") as logs:
+                start(windows)
+            self.assertIn("add grace=timedelta", logs.output[0])
+        with self.assertNoLogs("moldau.streams", "WARNING"):
+            start(ms.tumbling(minute, grace=timedelta(0)))
+            start(ms.unlimited())
+
+    def test_the_edition_changes_nothing(self):
+        def describe(**options):
+            flow = ms.Builder(**options)
+            flow.stream("in").join(flow.table("rows"), max).group_by(str).reduce(max, "s")
+            return flow.describe()
+
+        self.assertEqual(describe(edition=2027), describe())
 
     def test_aggregates_sort_their_records_unless_no_result_depends_on_order(self):
         def sorts(aggregate):
-            flow = ms.Builder(edition=2027)
+            flow = ms.Builder()
             aggregate(flow.stream("in").group_by(ms.field("user")))
             return "waiting-records" in flow.mermaid()
 
         minutes = ms.tumbling(timedelta(minutes=1), grace=timedelta(0))
         self.assertTrue(sorts(lambda grouped: grouped.reduce(lambda _, last: last)))
-        self.assertTrue(sorts(lambda grouped: grouped.sum("n")))
+        self.assertFalse(sorts(lambda grouped: grouped.sum("n")))
         self.assertTrue(sorts(lambda grouped: grouped.windowed(minutes).emit_on_close().reduce(lambda _, last: last)))
         self.assertFalse(sorts(lambda grouped: grouped.windowed(minutes).emit_on_close().sum("n")))
         self.assertFalse(sorts(lambda grouped: grouped.count()))
 
-    def test_a_tables_own_setting_wins(self):
-        def describe(load_first, **options):
-            flow = ms.Builder(watermarks=False, **options)
+    def test_without_watermarks_a_table_is_loaded_first_only_on_request(self):
+        def describe(load_first):
+            flow = ms.Builder(watermarks=False)
             flow.stream("in").join(flow.table("rows", "rows", load_first=load_first), lambda a, b: b).to("out")
             return flow.describe()
 
-        self.assertEqual(describe(None, edition=2027), describe(True))
-        self.assertEqual(describe(False, edition=2027), describe(None))
+        self.assertEqual(describe(None), describe(False))
+        self.assertNotEqual(describe(None), describe(True))

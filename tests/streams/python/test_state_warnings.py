@@ -60,8 +60,8 @@ class StateWarnings(ClusterCase):
     def test_a_failed_record_behind_the_last_commit(self):
         self.write(["a", "b", 0, "c"])
         with self.assertRaisesRegex(ms.StreamsError, "at offset 2"):
-            self.run_until("c", counts=False, commit_interval=timedelta(hours=1))
+            self.run_until("c", counts=False, guarantee="at_least_once", commit_interval=timedelta(hours=1))
         [warning] = self.warnings("is committed up to offset 0")
-        self.assertIn("set on_processing_error to skip", warning)
-        self.run_until("c", counts=False, on_processing_error=ms.OnError.SKIP)
+        self.assertIn("set on_bad_record", warning)
+        self.run_until("c", counts=False, on_bad_record=ms.OnError.SKIP)
         self.assertEqual(self.read()[-3:], ["a", "b", "c"])

@@ -28,7 +28,7 @@ class RepartitionedJoins(unittest.TestCase):
         writing.send("in", "k", {"cents": 5})
         avro = writing.take("orders", value=ms.BYTES)[0].value
         for serde, data in ((ms.Avro(registry), avro), (ms.Custom(lambda data: {"cents": int(data)}, repr), b"5")):
-            flow = ms.Builder(edition=2027)
+            flow = ms.Builder()
             orders = flow.stream("orders", value=serde)
             orders.join(flow.table("rates"), lambda order, rate: order["cents"] * rate).to("out")
             self.assertIn("orders-input-repartition", flow.describe())
@@ -133,7 +133,9 @@ class Functions(unittest.TestCase):
             flow = ms.Builder()
             build(flow.stream("in"))
             with self.subTest(number), self.assertRaisesRegex(ms.StreamsError, "this step doesn't run"):
-                ms.TopologyDriver(flow).send("in", "k", 1)
+                driver = ms.TopologyDriver(flow)
+                for time_ms in (0, 2000):
+                    driver.send("in", "k", 1, time_ms)
 
     def test_the_driver_shows_a_table_with_composite_keys(self):
         grouped = self.stream.group_by(lambda value: ("a", value), key=ms.JSON)
@@ -165,7 +167,7 @@ class Functions(unittest.TestCase):
         for build, reason in ((lambda s: s.group_by_key().aggregate([], list.append), "returned None"),
                               (lambda s: s.map(lambda value: "ab"), "pair of key and value"),
                               (lambda s: s.flat_map_values(str), "returned a str"),
-                              (lambda s: s.group_by(abs).count(), "TEXT writes str, not int"),
+                              (lambda s: s.group_by(float).count(), "a TEXT key is a str or an int, not float"),
                               (lambda s: s.group_by_key().sum("a.b"), r"use field\('a', 'b'\)"),
                               (lambda s: s.to("out", value=ms.Avro(ms.SchemaRegistry("mock://a"), '"int"')), "subject="),
                               (lambda s: s.filter(ms.field("amuont") > 0), "no field amuont")):
@@ -232,7 +234,7 @@ class Functions(unittest.TestCase):
         self.assertIsInstance(raised.exception.__cause__, TypeError)
         self.assertEqual(run(value=Total), {"all": Total(5)})
 
-    def test_a_join_on_a_number_gets_advice_that_works(self):
+    def test_a_join_on_a_number_finds_a_text_key_and_a_json_key(self):
         def take_name(_, name):
             return name
 
@@ -249,7 +251,7 @@ class Functions(unittest.TestCase):
             return values(driver.take("out"))
 
         for is_global in (False, True):
-            self.assertRaisesRegex(ms.StreamsError, r"as in table\(topic, key=ms.JSON\)", run, is_global)
+            self.assertEqual(run(is_global), ["tea"])
             self.assertEqual(run(is_global, key=ms.JSON), ["tea"])
 
     def test_binary_input_gets_advice_on_its_serde(self):

@@ -41,7 +41,7 @@ class Time(unittest.TestCase):
 
     def test_a_map_warns_when_it_drops_a_replaced_session_and_its_advice_works(self):
         def results(nulls):
-            flow = ms.Builder(edition=2027)
+            flow = ms.Builder()
             windows = ms.sessions(5 * SECOND, grace=timedelta(0))
             counts = flow.stream("in").group_by_key().windowed(windows).count("s").to_stream(nulls=nulls)
             counts.map(lambda session, count: (f"{session.start_ms}-{session.end_ms}", count)).to("out")
@@ -55,7 +55,7 @@ class Time(unittest.TestCase):
         self.assertEqual(results(nulls=True), ({"0-0": None, "0-1": None, "0-2": 3}, ""))
 
     def test_the_programs_own_nulls_are_left_out_without_a_warning(self):
-        self.flow.stream("in").map_values(lambda value: value or None).filter(lambda value: value is not None).to("kept")
+        self.flow.stream("in").map_values(lambda n: n or ms.DELETE).filter(lambda n: n is not None).to("kept")
         driver = ms.TopologyDriver(self.flow)
         with driver_warnings() as warnings:
             for value in (0, 1, 2):

@@ -111,7 +111,7 @@ def versioned_processor(flow):
 
 def merged_repartition_topics(flow):
     letters = read(flow).select_key(first_letter).group_by_key()
-    letters.count("counts").to_stream().to("counts-out")
+    letters.count("counts").to_stream().to("counts-out", value=ms.INT64)
     letters.reduce(tail, "reduced").to_stream().to("out")
     flow.optimize()
 
@@ -132,7 +132,8 @@ TOPOLOGIES = {
                                         versioned_filter_group)},
     "filter": lambda flow: read(flow).filter(lambda value: value is not None and len(value) % 2 == 0),
     "map": lambda flow: read(flow).map(lambda key, value: (first_letter(value), plus(key, value))),
-    "flat_map": lambda flow: read(flow).flat_map(lambda key, value: ((letter, key) for letter in value or "")),
+    "flat_map": lambda flow: read(flow).flat_map(lambda key, value: (
+        (letter, ms.DELETE if key is None else key) for letter in value or "")),
     "merge": lambda flow: read(flow).map_values(lambda value: "L" + shown(value)).merge(
         read(flow, "right").map_values(lambda value: "R" + shown(value))),
     "repartition": lambda flow: read(flow).select_key(first_letter).repartition("again"),

@@ -32,13 +32,13 @@ using text = std::string;
 constexpr std::size_t keys = 20;
 
 builder copying() {
-  builder flow;
+  builder flow({.watermarks = false});
   flow.stream<text, text>("in").to("out");
   return flow;
 }
 
 builder joining() {
-  builder flow;
+  builder flow({.watermarks = false});
   const auto in = flow.stream<text, text>("in");
   in.join(flow.table<text, text>("table", {.name = "rows"}), [](const text&, const text& row) {
       return row;
@@ -218,14 +218,15 @@ TEST_P(ChangingTopologies, NoRecordIsLostWhileInstancesAreKilledAndChangeTheirVe
 }
 
 TEST_P(ChangingTopologies, AStoreWhoseKindOrWindowsChangedIsRefusedByName) {
-  start(a_, copying_and_counting(tumbling(1min)));
+  start(a_, copying_and_counting(tumbling(1min).grace(0s)));
   ASSERT_TRUE(commits("table"));
   ASSERT_EQ(cluster_.close(a_), "");
   EXPECT_THAT(refusal_of(copying_and_counting({})), HasSubstr("store counts is now a key-value store"));
-  EXPECT_THAT(refusal_of(copying_and_counting(tumbling(2min))), HasSubstr("store counts now has windows of 120000 ms"));
-  EXPECT_THAT(refusal_of(copying_and_counting(hopping(1min, 1s))), HasSubstr("that advance by 1000 ms"));
+  EXPECT_THAT(refusal_of(copying_and_counting(tumbling(2min).grace(0s))),
+              HasSubstr("store counts now has windows of 120000 ms"));
+  EXPECT_THAT(refusal_of(copying_and_counting(hopping(1min, 1s).grace(0s))), HasSubstr("that advance by 1000 ms"));
   EXPECT_EQ(refusal_of(copying_and_counting(tumbling(1min).grace(1s))), "");
-  EXPECT_EQ(refusal_of(copying_and_counting(tumbling(2min), "renamed")), "");
+  EXPECT_EQ(refusal_of(copying_and_counting(tumbling(2min).grace(0s), "renamed")), "");
 }
 
 TEST_P(ChangingTopologies, UnreadRecordsOfAnAbandonedTopicAreRefusedButItsWatermarksAreNot) {
@@ -305,9 +306,9 @@ TEST_P(ChangingTopologies, AnAggregateWhoseKeysChangedTheirTypeIsRefusedByName) 
 
 TEST_P(ChangingTopologies, ATaskRefusesAStoreThatTheOtherVersionCommittedAfterTheStart) {
   cluster_.get(cluster_.admin().delete_records(cluster_.ends("table")));
-  start(a_, copying_and_counting(tumbling(1min)));
+  start(a_, copying_and_counting(tumbling(1min).grace(0s)));
   ASSERT_TRUE(runs(a_, 8));
-  start(b_, copying_and_counting(tumbling(2min)));
+  start(b_, copying_and_counting(tumbling(2min).grace(0s)));
   ASSERT_TRUE(warns(b_, "the group's leader has other stores"));
   write("table", "row");
   ASSERT_TRUE(commits("table"));

@@ -1,4 +1,4 @@
-// With edition 2027, records with equal timestamps keep the order in which they were written.
+// Records with equal timestamps keep the order in which they were written.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
@@ -70,13 +70,13 @@ class EqualTimes : public ::testing::TestWithParam<std::tuple<int, bool>> {
     EXPECT_EQ(cluster_.read_table("out"), expected);
   }
   void start() {
-    for (int i = 0; i < 2; ++i) cluster_.add_instance().start(flow_, cluster_.options());
+    for (int i = 0; i < 2; ++i) cluster_.add_instance().start(flow_, cluster_.exactly_once_options());
     cluster_.live(30s);
   }
 
   moldau::testing::sim::simulator world_{static_cast<std::uint64_t>(std::get<0>(GetParam()))};
   streams_world cluster_{world_, 1};
-  builder flow_{{.edition = 2027}};
+  builder flow_;
 };
 
 TEST_P(EqualTimes, OfABurstKeepTheirOrderThroughAJoin) {
@@ -100,12 +100,6 @@ TEST_P(EqualTimes, OfWholeSecondsKeepTheirOrderThroughAJoin) {
 }
 
 TEST_P(EqualTimes, KeepTheirOrderThroughAMergeAndAnotherKey) {
-  collect_paths(read_by_second("clicks").merge(read_by_second("views")));
-  expect_paths_in_order({"views", "clicks"}, 300ms);
-}
-
-TEST_P(EqualTimes, KeepTheirOrderWithTheSettingAlone) {
-  flow_ = builder({.watermarks = true, .keep_written_order = true});
   collect_paths(read_by_second("clicks").merge(read_by_second("views")));
   expect_paths_in_order({"views", "clicks"}, 300ms);
 }

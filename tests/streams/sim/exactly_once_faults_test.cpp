@@ -45,7 +45,7 @@ builder exact_topology(bool is_optimized) {
   using text = std::string;
   const auto to_text = [](std::int64_t number) { return std::to_string(number); };
   const auto last_digit = [](const text& id) { return id.substr(id.size() - 1); };
-  builder flow;
+  builder flow({.watermarks = false});
   flow.add_store(make_key_value_store("ticks"));
   const auto events = flow.stream<text, text>("events");
   events.to("copied");
@@ -58,7 +58,7 @@ builder exact_topology(bool is_optimized) {
           within(2s).grace(1h))
       .to("joined");
   events.group_by_key()
-      .windowed(tumbling(1s))
+      .windowed(tumbling(1s).grace(0s))
       .count({.name = "windows"})
       .suppress(until_window_closes())
       .to_stream()

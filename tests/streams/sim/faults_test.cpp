@@ -36,7 +36,7 @@ class first_sightings final : public record_processor<std::string, std::string> 
 builder fault_topology(bool is_optimized) {
   using text = std::string;
   const auto to_text = [](std::int64_t number) { return std::to_string(number); };
-  builder flow;
+  builder flow({.watermarks = false});
   flow.add_store(make_key_value_store("seen"));
   const auto events = flow.stream<text, text>("events");
   events.to("copied");
@@ -48,7 +48,7 @@ builder fault_topology(bool is_optimized) {
       .map_values(to_text)
       .to("regrouped");
   events.group_by_key()
-      .windowed(tumbling(1s))
+      .windowed(tumbling(1s).grace(0s))
       .count({.name = "windows"})
       .suppress(until_window_closes())
       .to_stream()

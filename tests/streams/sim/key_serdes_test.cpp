@@ -73,17 +73,17 @@ class KeySerdes : public ::testing::Test {
   moldau::testing::sim::simulator world_{1};
   streams_world cluster_{world_, 1};
   simulated_instance& instance_ = cluster_.add_instance();
-  builder flow_;
+  builder flow_{{.watermarks = false}};
   std::map<text, text> expected_;
 };
 
 TEST_F(KeySerdes, ARekeyedStreamMeetsAStream) {
-  expect_every_partner_met(rekeyed().join(quoted_stream(), concatenate, within(1h)));
+  expect_every_partner_met(rekeyed().join(quoted_stream(), concatenate, within(1h).grace(0s)));
 }
 
 TEST_F(KeySerdes, AStreamMeetsARekeyedStream) {
-  expect_every_partner_met(
-      quoted_stream().join(rekeyed(), [](const text& left, const text& right) { return right + left; }, within(1h)));
+  expect_every_partner_met(quoted_stream().join(
+      rekeyed(), [](const text& left, const text& right) { return right + left; }, within(1h).grace(0s)));
 }
 
 TEST_F(KeySerdes, ARekeyedStreamMeetsATable) {
@@ -133,7 +133,7 @@ TEST_F(KeySerdes, AStreamThatIsGivenWindowedKeysMeetsAWindowedTable) {
 
 TEST_F(KeySerdes, WindowedTablesWhoseKeyBytesDifferStopTheApplication) {
   const auto in_windows = [](const stream<text, text>& from) {
-    return from.group_by_key().windowed(tumbling(1h)).reduce(concatenate);
+    return from.group_by_key().windowed(tumbling(1h).grace(0s)).reduce(concatenate);
   };
   in_windows(flow_.stream<text, text>("in")).join(in_windows(quoted_stream()), concatenate).to_stream().to("out");
   EXPECT_THAT(failure(), HasSubstr("the key serdes of in and quoted write different bytes"));

@@ -34,7 +34,7 @@ class LateResults : public ::testing::Test {
     if (app_.is_up()) cluster_.live(30s);
   }
   void start() {
-    app_.start(flow_, cluster_.options());
+    app_.start(flow_, cluster_.exactly_once_options());
     cluster_.live(30s);
   }
   [[nodiscard]] std::vector<text> results_of(const text& key) {
@@ -68,7 +68,7 @@ class LateResults : public ::testing::Test {
   moldau::testing::sim::simulator world_{1};
   streams_world cluster_{world_, 1};
   simulated_instance& app_ = cluster_.add_instance();
-  builder flow_{{.edition = 2027}};
+  builder flow_;
   std::int64_t start_ms_ = cluster_.wall_ms() - 3'600'000;
 };
 

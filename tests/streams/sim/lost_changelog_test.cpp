@@ -24,7 +24,7 @@ class LostChangelog : public ::testing::TestWithParam<const char*> {
   }
 
   void start(simulated_instance& on) {
-    builder flow;
+    builder flow({.watermarks = false});
     flow.stream<std::string, std::string>("in")
         .group_by_key()
         .count({.name = "s"})

@@ -25,7 +25,7 @@ constexpr const char* earlier_version = "If an earlier version of the program wr
 enum class results : std::uint8_t { each_update, on_close, suppressed };
 
 builder count_in_windows(results kind) {
-  builder flow({.edition = 2027});
+  builder flow;
   auto windows = flow.stream<text, text>("in").group_by_key().windowed(tumbling(1h).grace(0s));
   const auto counts = (kind == results::on_close ? windows.emit_on_close() : windows).count({.name = "s"});
   (kind == results::suppressed ? counts.suppress(until_window_closes()) : counts)
@@ -42,7 +42,7 @@ class NewVersionAdvice : public ::testing::Test {
   }
   /// Returns the failure, if any.
   text run(const builder& flow) {
-    app_.start(flow, cluster_.options());
+    app_.start(flow, cluster_.exactly_once_options());
     cluster_.write("in", {{"k", "v"}});
     cluster_.live(30s);
     return app_.has_ended() ? app_.failure() : cluster_.close(app_);
@@ -69,7 +69,7 @@ TEST_F(NewVersionAdvice, NamesTheOpenWindowsOfARemovedSuppress) {
 
 TEST_F(NewVersionAdvice, ExplainsAFailureOnlyBehindARepartitionTopic) {
   const auto failing = [](bool is_repartitioned) {
-    builder flow({.edition = 2027});
+    builder flow;
     const auto in = flow.stream<text, text>("in");
     (is_repartitioned ? in.repartition() : in).for_each([](const text&) { throw std::runtime_error("no such field"); });
     return flow;

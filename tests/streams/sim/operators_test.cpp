@@ -20,16 +20,16 @@ using ::testing::IsEmpty;
 using text = std::string;
 
 builder route_by_value() {
-  builder flow;
+  builder flow({.watermarks = false});
   flow.stream<text, text>("in").to_topic_of([](const text& value) { return value; });
   return flow;
 }
 
 builder final_counts() {
-  builder flow;
+  builder flow({.watermarks = false});
   flow.stream<text, text>("in")
       .group_by_key()
-      .windowed(tumbling(10ms))
+      .windowed(tumbling(10ms).grace(0s))
       .emit_on_close()
       .count({.name = "s", .retention_ms = 1'000})
       .to_stream()
@@ -117,10 +117,10 @@ TEST_P(RunningOperators, RecordsWithoutATopicBecomeDeadLettersAndTheOthersKeepTh
 }
 
 TEST_P(RunningOperators, AllWindowsOfAKeyGoToOnePartitionOfAChosenTopic) {
-  builder flow;
+  builder flow({.watermarks = false});
   flow.stream<text, text>("in")
       .group_by_key()
-      .windowed(tumbling(1ms))
+      .windowed(tumbling(1ms).grace(0s))
       .count()
       .to_stream()
       .to_topic_of([](std::int64_t) { return "wide"; });
@@ -150,10 +150,10 @@ TEST_P(RunningOperators, FinalResultsAreNeitherLostNorRepeatedAfterACrash) {
 }
 
 TEST_P(RunningOperators, AFinalResultThatFindsNoTopicIsItsOwnDeadLetter) {
-  builder flow;
+  builder flow({.watermarks = false});
   flow.stream<text, text>("in")
       .group_by_key()
-      .windowed(tumbling(10ms))
+      .windowed(tumbling(10ms).grace(0s))
       .emit_on_close()
       .reduce([](const text& sum, const text& next) { return sum + next; })
       .to_stream()

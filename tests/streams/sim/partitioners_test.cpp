@@ -9,7 +9,7 @@
 
 #include "tests/streams/sim/streams_world.hpp"
 
-/// A join of topics that other clients have partitioned finds its rows, or a warning names the cause.
+/// A join of topics that other clients have partitioned finds its rows, or stops and names the cause.
 namespace moldau::streams {
 namespace {
 namespace partitioners {
@@ -41,7 +41,7 @@ class Partitioners : public ::testing::Test {
     cluster_.live(std::chrono::milliseconds(10));
   }
 
-  static builder join_orders(bool is_rekeyed, const builder_options& options = {}) {
+  static builder join_orders(bool is_rekeyed, const builder_options& options = {.watermarks = false}) {
     builder flow(options);
     const auto orders = flow.stream<text, text>("orders");
     const auto keyed = is_rekeyed ? orders.select_key([](const text& user) { return user; }) : orders;
@@ -66,17 +66,6 @@ class Partitioners : public ::testing::Test {
   streams_world cluster_{world_, 1};
 };
 
-TEST_F(Partitioners, TopicsOfTwoClientsAreNamed) {
-  write("users", partitioner::consistent_random);
-  write("orders", partitioner::java);
-  for (int start = 0; start < 2; ++start) {
-    const simulated_instance& instance = run(false);
-    EXPECT_TRUE(instance.has_warned("joins of orders with users miss rows")) << start;
-    EXPECT_TRUE(instance.has_warned("only orders is partitioned by murmur2") ||
-                instance.has_warned("only users is partitioned by consistent_random"));
-  }
-}
-
 TEST_F(Partitioners, TopicsOfOneClientMeetWithoutAWarning) {
   write("users", partitioner::consistent_random);
   write("orders", partitioner::consistent_random);
@@ -91,19 +80,7 @@ TEST_F(Partitioners, TopicsWithOneUnknownPartitionerMeetWithoutAWarning) {
   EXPECT_EQ(cluster_.read("out").size(), users);
 }
 
-TEST_F(Partitioners, EveryStartWarnsOfRekeyedRecordsUntilThePropertyIsSet) {
-  write("users", partitioner::consistent_random);
-  write("orders", partitioner::java);
-  for (int start = 0; start < 2; ++start) {
-    EXPECT_TRUE(run(true).has_warned("joins of users with re-keyed records miss rows")) << start;
-  }
-  const std::size_t found_by_chance = cluster_.read("out").size();
-  write("orders", partitioner::java);
-  EXPECT_FALSE(run(true, {{"partitioner", "consistent_random"}}).has_warned("miss rows"));
-  EXPECT_EQ(cluster_.read("out").size(), found_by_chance + users);
-}
-
-TEST_F(Partitioners, WithTheEditionEveryJoinTakesAnyPartitionersAndNumbersOfPartitions) {
+TEST_F(Partitioners, EveryJoinTakesAnyPartitionersAndNumbersOfPartitions) {
   write("users", partitioner::consistent_random);
   write("orders", partitioner::java);
   cluster_.get(cluster_.admin().create_partitions({{"orders", {.total = partitions + 1}}}));
@@ -137,11 +114,11 @@ TEST_F(Partitioners, WithTheEditionEveryJoinTakesAnyPartitionersAndNumbersOfPart
     expected[user] = user + user;
   }
   for (std::size_t number = 0; number < joins.size(); ++number) {
-    application_options options = cluster_.options();
+    application_options options = cluster_.exactly_once_options();
     options.application_id = "join" + std::to_string(number);
     const text out = "out" + std::to_string(number);
     cluster_.create(out, 1);
-    builder flow({.edition = 2027});
+    builder flow;
     joins[number](flow).to(out);
     simulated_instance& instance = cluster_.add_instance();
     instance.start(flow, options);
@@ -151,35 +128,35 @@ TEST_F(Partitioners, WithTheEditionEveryJoinTakesAnyPartitionersAndNumbersOfPart
   }
 }
 
-TEST_F(Partitioners, WithTheEditionATableWithAKeyInTwoPartitionsIsStillReported) {
+TEST_F(Partitioners, ATableWithAKeyInTwoPartitionsIsStillReported) {
   for (const partitioner how : {partitioner::consistent_random, partitioner::java}) write("users", how);
   simulated_instance& instance = cluster_.add_instance();
-  instance.start(join_orders(true, {.edition = 2027}), cluster_.options());
+  instance.start(join_orders(true, {}), cluster_.options());
   EXPECT_TRUE(cluster_.await([&] { return instance.has_warned("one key are in several partitions of users"); }));
 }
 
-TEST_F(Partitioners, WithoutItsRepartitionAJoinThatMissesRowsStops) {
+TEST_F(Partitioners, WithoutWatermarksAJoinThatMissesRowsStops) {
   write("users", partitioner::consistent_random);
   write("orders", partitioner::java);
   for (const bool is_rekeyed : {false, true}) {
     simulated_instance& instance = cluster_.add_instance();
-    application_options options = cluster_.options();
+    application_options options = cluster_.exactly_once_options();
     options.application_id = is_rekeyed ? "rekeyed" : "plain";
-    instance.start(join_orders(is_rekeyed, {.edition = 2027, .repartition_joins = false}), options);
+    instance.start(join_orders(is_rekeyed, {.watermarks = false}), options);
     ASSERT_TRUE(cluster_.await([&] { return instance.has_ended(); })) << is_rekeyed;
     EXPECT_THAT(instance.failure(), ::testing::ContainsRegex("miss rows.*moldau streams reset"));
   }
   EXPECT_THAT(cluster_.read("out"), ::testing::IsEmpty());
 
   simulated_instance& instance = cluster_.add_instance();
-  instance.start(join_orders(true, {.edition = 2027, .repartition_joins = false}),
-                 cluster_.options({{"partitioner", "consistent_random"}}));
+  instance.start(join_orders(true, {.watermarks = false}),
+                 cluster_.exactly_once_options({{"partitioner", "consistent_random"}}));
   EXPECT_TRUE(cluster_.await([&] { return cluster_.read("out").size() == users; }));
 }
 
-TEST_F(Partitioners, WithoutItsRepartitionAForeignKeyJoinThatMissesRowsStops) {
+TEST_F(Partitioners, WithoutWatermarksAForeignKeyJoinThatMissesRowsStops) {
   for (const char* topic : {"users", "orders"}) write(topic, partitioner::consistent_random);
-  builder flow({.edition = 2027, .repartition_joins = false});
+  builder flow({.watermarks = false});
   flow.table<text, text>("orders", {.name = "orders"})
       .join(
           flow.table<text, text>("users", {.name = "users"}), [](const text& user) { return user; }, concatenate)

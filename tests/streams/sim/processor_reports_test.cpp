@@ -45,14 +45,14 @@ class ProcessorReports : public ::testing::Test {
   }
   void run(const stream<text, text>& input) {
     input.process<first_only>({"seen"}).to("out");
-    app_.start(flow_, cluster_.options());
+    app_.start(flow_, cluster_.exactly_once_options());
     cluster_.live(90s);
   }
 
   moldau::testing::sim::simulator world_{1};
   streams_world cluster_{world_, 1};
   simulated_instance& app_ = cluster_.add_instance();
-  builder flow_{{.edition = 2027}};
+  builder flow_;
 };
 
 TEST_F(ProcessorReports, NameAStoreWhoseKeysAreInTwoTasks) {
@@ -65,15 +65,6 @@ TEST_F(ProcessorReports, NameSuchAStoreInALongBacklog) {
   send_to_both_partitions(3'000);
   run(flow_.stream<text, text>("in"));
   EXPECT_TRUE(app_.has_warned(shared_keys));
-}
-
-TEST_F(ProcessorReports, LeaveOutSuchAStoreWithoutCheckProcessorKeys) {
-  flow_ = builder({.edition = 2027, .check_processor_keys = false});
-  flow_.add_store(make_key_value_store("seen"));
-  send_to_both_partitions(5);
-  run(flow_.stream<text, text>("in"));
-  EXPECT_EQ(cluster_.read("out").size(), 10);
-  EXPECT_FALSE(app_.has_warned(shared_keys));
 }
 
 TEST_F(ProcessorReports, HaveARemedyForSuchAStore) {

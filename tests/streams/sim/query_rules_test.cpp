@@ -26,12 +26,12 @@ class QueryRules : public ::testing::Test {
   }
 
   static builder table(store_options options = {.name = "s"}) {
-    builder flow;
+    builder flow({.watermarks = false});
     static_cast<void>(flow.table<text, text>("in", std::move(options)));
     return flow;
   }
   static builder global(const text& topic = "table", bool in_memory = false) {
-    builder flow;
+    builder flow({.watermarks = false});
     static_cast<void>(flow.global_table<text, text>(topic, {.name = "s", .in_memory = in_memory}));
     return flow;
   }
@@ -164,7 +164,7 @@ TEST_F(QueryRules, ExactlyOnceAQueryBringsTheCommitForwardAndFailsIfThereIsNone)
 
 TEST_F(QueryRules, KeysAreFoundWithThePartitionerThatPlacedThem) {
   cluster_.create("in", 5);
-  builder flow;
+  builder flow({.watermarks = false});
   static_cast<void>(flow.stream<text, text>("in")
                         .group_by([](const text& value) { return value; })
                         .reduce([](const text&, const text& last) { return last; }, {.name = "s"}));
@@ -189,7 +189,7 @@ TEST_F(QueryRules, LookupsFollowAKnownPartitionerAndWarnOfAnUnknownOne) {
     return client::partition_of_key(client::partitioner::consistent, as_bytes(key), partitions).value();
   };
   for (const text key : {"a", "b", "c", "d", "e", "f"}) cluster_.send("in", {key, "row"}, crc(key, 4));
-  builder flow;
+  builder flow({.watermarks = false});
   flow.stream<text, text>("orders")
       .select_key([](const text& user) { return user; })
       .join(flow.table<text, text>("in", {.name = "s"}), [](const text&, const text& row) { return row; })
@@ -215,7 +215,7 @@ TEST_F(QueryRules, LookupsFollowAKnownPartitionerAndWarnOfAnUnknownOne) {
 TEST_F(QueryRules, AKeyWhosePartitionIsUnknownIsRefused) {
   cluster_.create("in", 2);
   cluster_.create("more", 3);
-  builder flow;
+  builder flow({.watermarks = false});
   static_cast<void>(flow.stream<text, text>(std::vector<text>{"in", "more"}).to_table({.name = "s"}));
   start(a_, flow);
   write_and_commit({{"k", "v"}});

@@ -147,8 +147,8 @@ number_table add_table_step(const model::step& by, const number_table& left, con
 }
 
 /// Step i reads the topic "in<i>" if it is a source, and writes "out<i>" if it is a table.
-builder build(const model::program& program) {
-  builder flow;
+builder build(const model::program& program, bool has_watermarks) {
+  builder flow({.watermarks = has_watermarks});
   std::map<std::size_t, number_stream> streams;
   std::map<std::size_t, number_table> tables;
   for (std::size_t i = 0; i < program.steps.size(); ++i) {
@@ -180,7 +180,7 @@ std::optional<text> bytes_of(std::optional<number> value) {
 TEST(RandomTopologies, GiveTheTablesOfABatchComputationInTheDriver) {
   for (std::uint64_t seed = 1; seed <= 2'000; ++seed) {
     const model::program program = model::make_program(seed, 1'000);
-    streams_testing::topology_driver driver(build(program));
+    streams_testing::topology_driver driver(build(program, /*has_watermarks=*/seed % 2 == 0));
     for (std::size_t i = 0; i < program.input.size(); ++i) {
       const model::input_record& each = program.input[i];
       driver.send_bytes(topic_of("in", each.source), {each.key, bytes_of(each.value), each.timestamp_ms});
@@ -212,7 +212,7 @@ class simulated_run {
     client::properties properties{{"statestore.cache.max.bytes", has_cache ? "100000" : "0"}};
     if ((variant_ & 1U) != 0) properties["processing.guarantee"] = "exactly_once_v2";
     if (is_from_librdkafka()) properties["partitioner"] = "consistent_random";
-    const builder flow = build(program_);
+    const builder flow = build(program_, /*has_watermarks=*/variant_ / 32'768 % 4 != 0);
     const std::size_t half = program_.input.size() / 2;
     write(0, half);
     simulated_instance& first = cluster_.add_instance();

@@ -34,7 +34,7 @@ void add_final_counts(const grouped_stream<text, text>& in, Windows windows, con
 
 /// Every operator that waits for the end of a grace period, with the retention that follows from it.
 builder final_results_with(std::chrono::milliseconds grace) {
-  builder flow;
+  builder flow({.watermarks = false});
   const auto records = flow.stream<text, text>("in");
   const auto in = records.group_by_key();
   add_final_counts(in, tumbling(10ms).grace(grace), "tumbling", std::nullopt);
@@ -58,16 +58,17 @@ builder final_results_with(std::chrono::milliseconds grace) {
 
 /// So many windows in one task, all with their results in "out".
 builder many_windows(int count) {
-  builder flow;
+  builder flow({.watermarks = false});
   const auto in = flow.stream<text, text>("in").group_by_key();
   for (int i = 0; i < count; ++i) {
-    write_counts(in.windowed(tumbling(10ms)).emit_on_close().count({.logged = false, .retention_ms = 10'000}), "out");
+    write_counts(in.windowed(tumbling(10ms).grace(0s)).emit_on_close().count({.logged = false, .retention_ms = 10'000}),
+                 "out");
   }
   return flow;
 }
 
 builder counts_as_text() {
-  builder flow;
+  builder flow({.watermarks = false});
   flow.stream<text, text>("in")
       .group_by_key()
       .count({.name = "counts"})
@@ -141,10 +142,10 @@ class ReportedFaults : public ::testing::TestWithParam<const char*> {
 
 TEST_P(ReportedFaults, APromotedStandbySendsEachFinalResultOnce) {
   create({"in", "tumbling", "sessions"});
-  builder flow;
+  builder flow({.watermarks = false});
   const auto in = flow.stream<text, text>("in").group_by_key();
-  add_final_counts(in, tumbling(10ms), "tumbling");
-  add_final_counts(in, sessions(5ms), "sessions");
+  add_final_counts(in, tumbling(10ms).grace(0s), "tumbling");
+  add_final_counts(in, sessions(5ms).grace(0s), "sessions");
   const client::properties one_standby{{"num.standby.replicas", "1"}, {"acceptable.recovery.lag", "0"}};
   start(a_, flow, options(one_standby));
   start(b_, flow, options(one_standby));
@@ -219,7 +220,7 @@ TEST_P(ReportedFaults, ATaskWithMoreWindowsThanACommitHoldsStopsWithoutACommit) 
 
 TEST_P(ReportedFaults, ARefusedUpdateOfARegroupedTableIsNeverSkipped) {
   create({"in", "out"});
-  builder flow;
+  builder flow({.watermarks = false});
   flow.table<text, text>("in")
       .group_by([](const text& row) { return std::pair(text("all"), row); })
       .count({.name = "rows"})
@@ -269,7 +270,7 @@ TEST_P(ReportedFaults, CachedResultsAreWrittenBeforeTheirInputIsCommitted) {
 
 TEST_P(ReportedFaults, AnEmptyStateDirIsAcceptedWithAWarning) {
   create({"in", "out"});
-  builder flow;
+  builder flow({.watermarks = false});
   flow.stream<text, text>("in").to("out");
   start(a_, flow, options({{"state.dir", ""}}));
   cluster_.write("in", {{"a", "v"}});
@@ -279,7 +280,7 @@ TEST_P(ReportedFaults, AnEmptyStateDirIsAcceptedWithAWarning) {
 
 TEST_P(ReportedFaults, APatternThatMatchesTheDeadLetterTopicIsRefused) {
   create({"orders-1", "orders-dead", "out"});
-  builder flow;
+  builder flow({.watermarks = false});
   flow.stream_matching<text, std::int64_t>("orders-.*").to("out");
   application_options with = options({{"errors.dead.letter.queue.topic.name", "orders-dead"}});
   with.on_read_error = on_error::dead_letter;
@@ -291,7 +292,7 @@ TEST_P(ReportedFaults, APatternThatMatchesTheDeadLetterTopicIsRefused) {
 
 TEST_P(ReportedFaults, RecordsForAMissingTopicDoNotHoldUpTheOthers) {
   create({"in", "out"});
-  builder flow;
+  builder flow({.watermarks = false});
   flow.stream<text, text>("in").to_topic_of([](const text& value) { return value; });
   application_options with = options({{"max.block.ms", "60000"}});
   with.on_write_error = on_error::skip;
@@ -306,13 +307,13 @@ TEST_P(ReportedFaults, RecordsForAMissingTopicDoNotHoldUpTheOthers) {
 /// KAFKA-6190 and KAFKA-12951: the topic ends with a transaction marker. KAFKA-8037: it has an unreadable record.
 TEST_P(ReportedFaults, AGlobalTableStartsOnATransactionalTopicWithAnUnreadableRecord) {
   create({"in", "table"});
-  builder copy;
+  builder copy({.watermarks = false});
   copy.stream<text, text>("in").to("table");
   start(a_, copy, options({{"processing.guarantee", "exactly_once_v2"}}));
   cluster_.write("in", {{"k", text(7, '\0') + '\5'}, {"k", "no number"}});
   ASSERT_TRUE(commits());
   ASSERT_EQ(cluster_.close(a_), "");
-  builder flow;
+  builder flow({.watermarks = false});
   static_cast<void>(flow.global_table<text, std::int64_t>("table", {.name = "s"}));
   application_options with = options();
   with.on_read_error = on_error::skip;

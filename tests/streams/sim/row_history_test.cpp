@@ -11,9 +11,10 @@
 #include <vector>
 
 #include "moldau/streams/record_processor.hpp"
+#include "streams/topology/former_layout.hpp"
 #include "tests/streams/sim/streams_world.hpp"
 
-/// With edition 2027, a record gets the row of its time and a key keeps its last value, or the application reports it.
+/// A record gets the row of its time and a key keeps its last value, or the application reports it.
 namespace moldau::streams {
 namespace {
 namespace row_history {
@@ -43,7 +44,7 @@ class RowHistory : public ::testing::Test {
   }
   void join_topic(const text& topic = "rows") { join(flow_.table<text, text>(topic, {.name = "prices"})); }
   void run() {
-    app_.start(flow_, cluster_.options());
+    app_.start(flow_, cluster_.exactly_once_options());
     cluster_.live(30s);
   }
   std::vector<text> results() {
@@ -64,7 +65,7 @@ class RowHistory : public ::testing::Test {
   streams_world cluster_{world_, 1};
   simulated_instance& app_ = cluster_.add_instance();
   std::int64_t past_ms_ = cluster_.wall_ms() - 600'000;
-  builder flow_{{.edition = 2027}};
+  builder flow_;
 };
 
 class NewRows : public RowHistory, public ::testing::WithParamInterface<int> {
@@ -114,8 +115,12 @@ enum class table_kind : std::uint8_t { plain, versioned, own_times, of_stream, a
 class EveryTable : public RowHistory, public ::testing::WithParamInterface<std::tuple<table_kind, bool>> {
  protected:
   void join_table_of(const text& topic) {
-    flow_ = builder({.edition = 2027, .repartition_joins = std::get<1>(GetParam())});
     join(make_table(topic));
+    choose_layout();
+  }
+  /// An application that has joined its topics directly goes on doing so.
+  void choose_layout() {
+    if (!std::get<1>(GetParam())) read_all_inputs_directly(*flow_.graph());
   }
   table<text, text> make_table(const text& topic) {
     const auto last = [](const text&, const text& row) { return row; };
@@ -373,9 +378,9 @@ TEST_F(BehindALeftJoin, ARepartitionSortsAnOutput) {
 }
 
 TEST_P(EveryTable, AnInnerJoinReportsARowThatFollowsItsRecord) {
-  flow_ = builder({.edition = 2027, .repartition_joins = std::get<1>(GetParam())});
   const table<text, text> rows = make_table("rows");
   flow_.stream<text, text>("orders").join(rows, std::plus<text>()).to("out");
+  choose_layout();
   run();
   cluster_.write("orders", {{"a", "1"}, {"b", "2"}, {"c", "3"}, {"d", "4"}});
   cluster_.live(1s);

@@ -6,7 +6,7 @@
 #include <chrono>
 #include <iostream>
 
-#include "streams/runtime/topics/offset_metadata.hpp"
+#include "streams/runtime/commit/offset_metadata.hpp"
 #include "tests/streams/sim/streams_world.hpp"
 
 /// One fault at a time, on one broker.
@@ -27,12 +27,12 @@ class StreamsRules : public ::testing::Test {
   }
 
   static builder copy() {
-    builder flow;
+    builder flow({.watermarks = false});
     flow.stream<text, text>("in").to("out");
     return flow;
   }
   static builder count(source_options from = {}) {
-    builder flow;
+    builder flow({.watermarks = false});
     flow.stream<text, text>("in", std::move(from))
         .group_by_key()
         .count({.name = "s"})
@@ -42,7 +42,7 @@ class StreamsRules : public ::testing::Test {
     return flow;
   }
   static builder lookup() {
-    builder flow;
+    builder flow({.watermarks = false});
     flow.stream<text, text>("in")
         .left_join(flow.table<text, text>("table", {.name = "s"}),
                    [](const text&, const text* row) { return row != nullptr ? *row : "none"; })
@@ -227,7 +227,7 @@ TEST_F(StreamsRules, LocalStateIsDiscardedWhenItsChangelogHasBeenReplaced) {
 
 TEST_F(StreamsRules, ARegroupedAggregateWithRowsOfAnOlderReleaseGetsAWarning) {
   create({"in"});
-  builder flow;
+  builder flow({.watermarks = false});
   static_cast<void>(flow.table<text, text>("in")
                         .group_by([](const text& key, const text& value) { return std::pair(value, key); })
                         .count({.name = "s"}));
@@ -328,7 +328,7 @@ TEST_F(StreamsRules, OnlyRecordsWithImpossibleTimesAreSkippedAndNotTheirBatch) {
 TEST_F(StreamsRules, AGlobalTableSendsUnreadableRecordsToTheDeadLetterTopic) {
   create({"in", "out", "table", "dead"});
   cluster_.write("table", {{"bad", "no number"}, {"k", text("\0\0\0\0\0\0\0\7", 8)}});
-  builder flow;
+  builder flow({.watermarks = false});
   flow.stream<text, text>("in")
       .join(
           flow.global_table<text, std::int64_t>("table"), [](const text& key, const text&) { return key; },
@@ -410,11 +410,11 @@ TEST_F(StreamsRules, MetricsCountRecordsAndShowTasksAndStores) {
 
 TEST_F(StreamsRules, EachOperatorKeepsItsOwnTimeWhenItsTaskMoves) {
   create({"in", "out"});
-  builder flow;
+  builder flow({.watermarks = false});
   flow.stream<text, text>("in", timed_by_value())
       .filter([](const text& key, const text&) { return key != "filtered"; })
       .group_by_key()
-      .windowed(tumbling(100ms))
+      .windowed(tumbling(100ms).grace(0s))
       .count()
       .suppress(until_window_closes())
       .to_stream()
@@ -436,7 +436,7 @@ TEST_F(StreamsRules, EachOperatorKeepsItsOwnTimeWhenItsTaskMoves) {
 TEST_F(StreamsRules, ARepartitionTopicTakesTimesInTheFuture) {
   create({"in"});
   cluster_.create("out", 1, {{"message.timestamp.after.max.ms", std::to_string(INT64_MAX)}});
-  builder flow;
+  builder flow({.watermarks = false});
   flow.stream<text, text>("in", timed_by_value()).repartition("moved").to("out");
   cluster_.write("in", {{"tomorrow", std::to_string(cluster_.wall_ms() + 86'400'000)}});
   start(a_, flow);
@@ -447,7 +447,7 @@ TEST_F(StreamsRules, ARepartitionTopicTakesTimesInTheFuture) {
 
 TEST_F(StreamsRules, AGlobalTableWhoseTopicIsCreatedAgainStopsTheApplication) {
   create({"in", "out", "table"});
-  builder flow;
+  builder flow({.watermarks = false});
   flow.stream<text, text>("in")
       .join(
           flow.global_table<text, text>("table"), [](const text& key, const text&) { return key; },
@@ -475,7 +475,7 @@ TEST_F(StreamsRules, ACommitWithMoreChangesThanMayBeInFlightWritesThemAll) {
     }
   };
   create({"in"});
-  builder flow;
+  builder flow({.watermarks = false});
   flow.add_store(make_key_value_store("s"));
   static_cast<void>(flow.stream<text, text>("in").process<filler>({"s"}));
   cluster_.write("in", numbered(0, 1));

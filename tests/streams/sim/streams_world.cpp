@@ -95,6 +95,7 @@ simulated_instance& streams_world::add_instance() {
 
 application_options streams_world::options(client::properties more) const {
   more.insert({{"application.id", "app"},
+               {"processing.guarantee", "at_least_once"},
                {"commit.interval.ms", "500"},
                {"poll.ms", "500"},
                {"fetch.max.wait.ms", "500"},
@@ -106,6 +107,15 @@ application_options streams_world::options(client::properties more) const {
   application_options out = application_options::from_properties(more).value();
   out.bootstrap_servers = brokers_.addresses();
   return out;
+}
+
+application_options streams_world::exactly_once_options(client::properties more) const {
+  more["processing.guarantee"] = "exactly_once_v2";
+  return options(std::move(more));
+}
+
+application_options streams_world::default_options() const {
+  return {.application_id = "app", .bootstrap_servers = brokers_.addresses()};
 }
 
 void streams_world::create(const std::string& topic, std::int32_t partitions,

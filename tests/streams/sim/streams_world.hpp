@@ -75,8 +75,12 @@ class streams_world {
   [[nodiscard]] client::admin& admin() { return *admin_; }
   [[nodiscard]] std::int64_t wall_ms() const { return tool_.wall_ms(); }
   simulated_instance& add_instance();
-  /// Short timeouts, so that faults take little virtual time. `more` wins.
+  /// Short timeouts, so that faults take little virtual time, and at-least-once, so that offsets count records. `more`
+  /// wins.
   [[nodiscard]] application_options options(client::properties more = {}) const;
+  [[nodiscard]] application_options exactly_once_options(client::properties more = {}) const;
+  /// Only the application's id and the brokers, as in a first program.
+  [[nodiscard]] application_options default_options() const;
 
   void create(const std::string& topic, std::int32_t partitions, std::map<std::string, std::string> configs = {});
   void configure(const std::string& topic, const std::string& name, const std::string& value);

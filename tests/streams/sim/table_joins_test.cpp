@@ -40,7 +40,7 @@ class SnapshotJoin : public ::testing::Test {
   moldau::testing::sim::simulator world_{1};
   streams_world cluster_{world_, 1};
   simulated_instance& instance_ = cluster_.add_instance();
-  builder flow_;
+  builder flow_{{.watermarks = false}};
 };
 
 TEST_F(SnapshotJoin, MissesAreCountedAndReported) {
@@ -72,9 +72,10 @@ TEST(LoadFirst, ARecordWaitsForAnEarlierChangeOnAnotherBroker) {
     cluster.get(cluster.admin().create_topics({{.name = "orders", .assignments = {{broker_id(1)}}},
                                                {.name = "out", .assignments = {{broker_id(1)}}},
                                                {.name = "products", .assignments = {{broker_id(2)}}}}));
-    builder flow({.watermarks = has_watermarks, .load_tables_first = true});
+    builder flow({.watermarks = has_watermarks});
     const auto products = flow.table<std::string, std::string>("products");
     flow.stream<std::string, std::string>("orders").join(products, std::plus<std::string>()).to("out");
+    load_first(flow, "products");
     cluster.write("products", {{"k", "old"}});
     instance.start(flow, cluster.options());
     // The table becomes idle.
@@ -120,7 +121,7 @@ class BacklogJoin : public ::testing::Test {
   streams_world cluster_{world_, 1};
   simulated_instance& instance_ = cluster_.add_instance();
   std::int64_t start_ms_ = cluster_.wall_ms() - 200'000'000;
-  builder flow_;
+  builder flow_{{.watermarks = false}};
 };
 
 TEST_F(BacklogJoin, LoadFirstGivesEachRecordTheRowOfItsTime) {
@@ -177,7 +178,7 @@ TEST_F(BacklogJoin, AGlobalTableReportsThatItsRowWasLater) {
 TEST_F(BacklogJoin, AQueryForExpiredWindowsIsReported) {
   static_cast<void>(flow_.stream<text, text>("products")
                         .group_by_key()
-                        .windowed(tumbling(std::chrono::minutes(1)))
+                        .windowed(tumbling(std::chrono::minutes(1)).grace(0s))
                         .count({.name = "s"}));
   cluster_.write("products", {{"k", "back", at_hour(5)}});
   instance_.start(flow_, cluster_.options());
@@ -198,7 +199,7 @@ TEST_F(BacklogJoin, AJoinOfTablesCombinesEarlierRowsWithALaterSnapshot) {
   EXPECT_THAT(run(), ::testing::ElementsAre("1old!"));
 }
 
-TEST_F(BacklogJoin, OtherProgramsGetTheNewestRowAsInKafkaStreams) {
+TEST_F(BacklogJoin, WithoutWatermarksARecordGetsTheNewestRowAsInKafkaStreams) {
   join_orders(flow_.table<text, text>("products"));
   EXPECT_THAT(run(), ::testing::IsEmpty());
 }

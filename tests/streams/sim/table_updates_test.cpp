@@ -1,4 +1,4 @@
-// With edition 2027, a computed table sends the same updates in a backlog as live, not only the same last rows.
+// A computed table sends the same updates in a backlog as live, not only the same last rows.
 #include <gtest/gtest.h>
 
 #include <chrono>
@@ -51,7 +51,7 @@ class TableUpdates : public ::testing::TestWithParam<std::tuple<int, traffic>> {
   }
   void start() {
     for (simulated_instance* each : {&first_, &second_}) {
-      if (!each->is_up()) each->start(flow_, cluster_.options());
+      if (!each->is_up()) each->start(flow_, cluster_.exactly_once_options());
     }
     cluster_.live(20s);
   }
@@ -90,7 +90,7 @@ class TableUpdates : public ::testing::TestWithParam<std::tuple<int, traffic>> {
   streams_world cluster_{world_, 1};
   simulated_instance& first_ = cluster_.add_instance();
   simulated_instance& second_ = cluster_.add_instance();
-  builder flow_{{.edition = 2027}};
+  builder flow_;
   updates expected_;
   std::map<text, bool> is_open_;
   int open_rows_ = 0;

@@ -35,7 +35,7 @@ class SimulatedTables : public ::testing::Test {
   static text concatenate(const text& left, const text& right) { return left + "+" + right; }
 
   static builder invoices() {
-    builder flow;
+    builder flow({.watermarks = false});
     const auto orders = flow.table<text, text>("orders", {.name = "orders"});
     const auto customers = flow.table<text, text>("customers", {.name = "customers"});
     orders.left_join(customers, customer_of, invoice, {.step = "all"}).to_stream().to("all");
@@ -55,7 +55,7 @@ class SimulatedTables : public ::testing::Test {
   /// Joins by key into "joined". "filtered" gets the results with "yes", and "known" a foreign-key join of them all.
   builder inner_join() {
     for (const char* topic : {"left", "right", "customers", "joined", "filtered", "known"}) cluster_.create(topic, 1);
-    builder flow;
+    builder flow({.watermarks = false});
     const auto joined = flow.table<text, text>("left").join(flow.table<text, text>("right"), concatenate);
     joined.to_stream().to("joined");
     joined.filter([](const text& row) { return row.ends_with("yes"); }).to_stream().to("filtered");
@@ -213,7 +213,7 @@ TEST_F(SimulatedTables, AForeignKeyJoinFollowsTheRightTablesPartitioner) {
   const key_partitioner shifted = [](bytes_view key, std::int32_t partitions) {
     return partition_id((partition_of_key(key, partitions).value() + 1) % partitions);
   };
-  builder flow;
+  builder flow({.watermarks = false});
   // Fills the right table's topic as a producer with that partitioner would.
   cluster_.create("new-customers", 1);
   flow.graph()->add_sink("shift",
@@ -237,7 +237,7 @@ TEST_F(SimulatedTables, AForeignKeyJoinFollowsTheRightTablesPartitioner) {
 
 TEST_F(SimulatedTables, HistoryAndWaitingRecordsSurviveTheLossOfADisk) {
   for (const char* topic : {"orders", "prices", "out"}) cluster_.create(topic, 1);
-  builder flow;
+  builder flow({.watermarks = false});
   flow.stream<text, text>("orders")
       .left_join(flow.table<text, text>("prices", {.name = "prices", .history_ms = 1'000}), invoice, join_grace(100ms))
       .to("out");

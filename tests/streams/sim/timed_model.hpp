@@ -29,7 +29,7 @@ struct table_inputs {
   events global;
   /// It is complete before the application starts, and later than the backlog.
   events snapshot;
-  /// With watermarks and `load_tables_first`: the time of the first start. Without a value, a record that is older than
+  /// With watermarks: the time of the first start. Without a value, a record that is older than
   /// its key's first row gets the newest row.
   std::optional<std::int64_t> first_start_ms;
 };

@@ -90,8 +90,7 @@ program make_program(std::uint64_t seed) {
   std::mt19937_64 random(seed);
   program out{.steps = std::vector<step>(inputs), .loads_all_tables = random() % 5 == 0};
   out.has_watermarks = !out.loads_all_tables || random() % 2 == 0;
-  out.repartitions_joins = seed % 2 == 1;
-  out.has_edition = seed % 4 >= 2;
+  out.has_idle_time = out.has_watermarks && seed % 2 == 1;
   int joins = 0;
   for (const std::size_t count = inputs + 3 + (random() % 4); out.steps.size() < count;) {
     const step next = choose_step(random, out);
@@ -103,8 +102,7 @@ program make_program(std::uint64_t seed) {
 
 std::string describe(const program& of) {
   std::ostringstream out;
-  if (of.has_edition) out << "has the edition\n";
-  if (of.repartitions_joins) out << "repartitions joins\n";
+  if (of.has_idle_time) out << "has an idle time\n";
   if (of.loads_all_tables) out << "loads all tables, " << (of.has_watermarks ? "with" : "without") << " watermarks\n";
   for (std::size_t i = inputs; i < of.steps.size(); ++i) {
     const step& each = of.steps[i];

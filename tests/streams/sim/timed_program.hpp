@@ -77,9 +77,8 @@ struct program {
   /// Such a program joins only tables that are loaded first, and has no other step that needs watermarks.
   bool loads_all_tables = false;
   bool has_watermarks = true;
-  bool repartitions_joins = false;
-  /// For the edition's behaviour that has no setting of its own, such as the order of equal times.
-  bool has_edition = false;
+  /// Otherwise the program has no option, and no partition lags.
+  bool has_idle_time = false;
 };
 
 /// The first steps read the inputs. Some tables are made of the last one, after a change of its keys.

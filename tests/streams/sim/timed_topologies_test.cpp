@@ -18,7 +18,8 @@
 #include "tests/streams/sim/timed_topology.hpp"
 
 /// With watermarks or `load_first`, every step of a random topology gives the records of a batch computation, once
-/// each, and while the traffic goes on. Each topology runs on live traffic and on a backlog, with a lagging partition.
+/// each, and while the traffic goes on. Each topology runs on live traffic and on a backlog. Half of them have no
+/// option, and the others an idle time that covers a lagging partition.
 namespace moldau::streams::timed_topologies {
 namespace {
 
@@ -77,14 +78,18 @@ class timed_run {
     send_traffic(5, false);
     checked_until_ms_ = event_time_ms();
     // Each step may wait for a window and a trip through the brokers. A killed instance's transaction has to time out.
-    send_traffic((incident_ == incident::kill ? 40 : 20) + (4 * static_cast<number>(steps_.size() - model::inputs)),
+    // Old records wait for idle inputs, which takes 6 s longer by default than with the idle time of 4 s.
+    const number idle_seconds = program_.has_idle_time || times_ != event_times::years_ago ? 0 : 6;
+    send_traffic((incident_ == incident::kill ? 40 : 20) + idle_seconds +
+                     (4 * static_cast<number>(steps_.size() - model::inputs)),
                  true);
     for (simulated_instance* each : {&first_, &second_}) {
       ASSERT_FALSE(each->has_ended()) << each->failure();
       for (const char* words : {"dropped", "lack", "reopen", "out of order"})
         EXPECT_FALSE(each->has_warned(words)) << words;
       // Keys of the snapshot have changed, so their rows at the backlog's time are unknown.
-      if (traffic_ == traffic::live || (!limits_later_rows() && std::ranges::none_of(steps_, joins_newest_rows)))
+      if (traffic_ == traffic::live ||
+          (!(limits_later_rows() && joins_snapshots()) && std::ranges::none_of(steps_, joins_newest_rows)))
         EXPECT_FALSE(each->has_warned("later than"));
       // The end of the traffic must not bring any result.
       each->kill();
@@ -103,7 +108,10 @@ class timed_run {
     text_record record;
   };
 
-  [[nodiscard]] bool limits_later_rows() const { return program_.loads_all_tables && program_.has_watermarks; }
+  [[nodiscard]] bool limits_later_rows() const { return program_.has_watermarks; }
+  [[nodiscard]] bool joins_snapshots() const {
+    return program_.loads_all_tables || std::ranges::any_of(steps_, joins_first_rows);
+  }
   /// A run that ends earlier leaves no trace, so the next one is the first start for the tasks of `new_key`.
   [[nodiscard]] bool have_joins_loaded_tables() const {
     for (std::size_t i = model::inputs; i < steps_.size(); ++i) {
@@ -285,7 +293,7 @@ class timed_run {
   event_times times_ = static_cast<event_times>(below(3));
   incident incident_ = static_cast<incident>(below(4));
   bool is_exactly_once_ = below(2) == 0 || incident_ == incident::kill;
-  number lagging_partition_ = below(partitions);
+  number lagging_partition_ = program_.has_idle_time || !program_.has_watermarks ? below(partitions) : -1;
   number checked_until_ms_ = INT64_MAX;
   result_keys seen_;
   builder flow_ = build(program_, checked_until_ms_, seen_);

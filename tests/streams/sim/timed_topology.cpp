@@ -26,6 +26,11 @@ using number = std::int64_t;
 using number_stream = stream<text, number>;
 using number_table = table<text, number>;
 
+/// For the tables that aren't loaded first.
+source_options by_time() {
+  return {.timestamp_of = [](const record_view& record, number) { return record.timestamp_ms; }};
+}
+
 number join_left(const number& left, const number* right) {
   return batch_model::joined(&left, right);
 }
@@ -142,7 +147,7 @@ class joined_tables {
       case table_kind::summed:
         return rekey(last_input, 0).group_by_key().reduce(std::plus<number>(), {.name = "summed"});
       case table_kind::direct:
-        return flow_.table<text, number>("direct");
+        return flow_.table<text, number>("direct", {}, by_time());
       case table_kind::joined:
         return table_of(table_kind::direct, last_input).join(table_of(table_kind::rekeyed, last_input), join_both);
       case table_kind::loaded_rows:
@@ -179,7 +184,7 @@ number_stream add_fold(const model::step& by, const number_stream& left, const n
   const auto cogroup = [&] {
     return times.cogroup<number>(fold_time).cogroup(take_times(right, by.salt).group_by_key(), fold_time);
   };
-  const time_windows windows = tumbling(milliseconds(model::window_ms));
+  const time_windows windows = tumbling(milliseconds(model::window_ms)).grace(0s);
   switch (by.kind) {
     case step_kind::unlimited_fold:
       return by_record_key(times.windowed(unlimited()).aggregate(number{0}, fold_time));
@@ -233,22 +238,22 @@ number_stream add_timed_step(builder& flow, const model::step& by, const std::ve
     case step_kind::batch:
       return batch_step::add(left, "batch" + std::to_string(streams.size()), 2s);
     case step_kind::final_windows:
-      return sum_windows(left, tumbling(window), by.salt % 3 == 0);
+      return sum_windows(left, tumbling(window).grace(0s), by.salt % 3 == 0);
     case step_kind::final_sessions:
-      return sum_windows(left, sessions(gap), by.salt % 3 == 0);
+      return sum_windows(left, sessions(gap).grace(0s), by.salt % 3 == 0);
     case step_kind::final_hopping:
-      return sum_windows(left, hopping(window, milliseconds(model::advance_ms)), by.salt % 3 == 0);
+      return sum_windows(left, hopping(window, milliseconds(model::advance_ms)).grace(0s), by.salt % 3 == 0);
     case step_kind::final_sliding:
-      return sum_windows(left, sliding(milliseconds(model::advance_ms)), by.salt % 3 == 0);
+      return sum_windows(left, sliding(milliseconds(model::advance_ms)).grace(0s), by.salt % 3 == 0);
     case step_kind::flat_map:
       return left.flat_map_values(
           [](const number& value) { return std::vector<number>(static_cast<std::size_t>(value % 3), value); });
     case step_kind::join:
-      return left.join(right, join_both, within(gap));
+      return left.join(right, join_both, within(gap).grace(0s));
     case step_kind::outer_join:
-      return left.outer_join(right, batch_model::joined, within(gap));
+      return left.outer_join(right, batch_model::joined, within(gap).grace(0s));
     case step_kind::left_join:
-      return left.left_join(right, join_left, within(gap));
+      return left.left_join(right, join_left, within(gap).grace(0s));
     case step_kind::look_up:
       return tables.join(left, by.table, streams[model::inputs - 1]);
     default:
@@ -268,15 +273,11 @@ void write_results(const number_stream& of, std::size_t step, result_keys& seen)
 }  // namespace
 
 builder build(const model::program& from, const number& rows_end_ms, result_keys& seen) {
-  builder_options options{.load_tables_first = from.loads_all_tables, .repartition_joins = from.repartitions_joins};
-  if (from.has_edition) {
-    options.edition = 2027;
-    options.watermarks = options.require_grace = options.require_repartition = options.refuse_future_times = false;
-  }
-  builder flow(options);
-  if (from.has_watermarks) flow.use_watermarks(4s);
+  builder flow({.watermarks = from.has_watermarks});
+  if (from.has_idle_time) flow.use_watermarks(4s);
   std::vector<number_stream> streams;
-  for (std::size_t i = 0; i < model::inputs; ++i) streams.push_back(flow.stream<text, number>(input_topic(i)));
+  for (std::size_t i = 0; i < model::inputs; ++i)
+    streams.push_back(flow.stream<text, number>(input_topic(i), i == model::inputs - 1 ? by_time() : source_options()));
   joined_tables tables(flow);
   const auto direct = [&] { return tables.table_of(table_kind::direct, streams[model::inputs - 1]); };
   for (std::size_t i = model::inputs; i < from.steps.size(); ++i) {

@@ -61,7 +61,6 @@ class WallClockTimers : public ::testing::TestWithParam<std::tuple<const char*, 
  protected:
   void SetUp() override {
     for (const char* topic : {"in", "out"}) cluster_.create(topic, 2);
-    flow_.use_watermarks();
     flow_.add_store(make_key_value_store("last"));
     const auto readings = flow_.stream<text, text>("in");
     (std::get<1>(GetParam()) ? readings.repartition() : readings).process<silence_reporter>({"last"}).to("out");
@@ -199,7 +198,7 @@ class HeldRecords : public ::testing::TestWithParam<const char*> {
   moldau::testing::sim::simulator world_{1};
   streams_world cluster_{world_, 1};
   simulated_instance& instance_ = cluster_.add_instance();
-  builder flow_{{.edition = 2027}};
+  builder flow_;
 };
 
 TEST_P(HeldRecords, TimersWaitForRecordsThatWaitForAQuietPartition) {

@@ -100,7 +100,9 @@ class Watermarks : public ::testing::TestWithParam<const char*> {
 };
 
 TEST_P(Watermarks, WithoutThemEachOrderOfABacklogIsCountedOrLate) {
-  write_results(by_shop().group_by_key().windowed(tumbling(10s)).count());
+  flow_ = builder({.watermarks = false});
+  flow_.send_late_records_to("late");
+  write_results(by_shop().group_by_key().windowed(tumbling(10s).grace(0s)).count());
   write_all(0, 100);
   start();
   // Each order gives an update or a late record.
@@ -110,7 +112,7 @@ TEST_P(Watermarks, WithoutThemEachOrderOfABacklogIsCountedOrLate) {
 
 TEST_P(Watermarks, ABacklogIsCountedInFullAlsoAfterAPause) {
   flow_.use_watermarks(3s);
-  write_results(by_shop().group_by_key().windowed(tumbling(10s)).emit_on_close().count());
+  write_results(by_shop().group_by_key().windowed(tumbling(10s).grace(0s)).emit_on_close().count());
   write_all(0, 100);
   start();
   expect_results(18, "30");
@@ -128,7 +130,7 @@ TEST_P(Watermarks, TheyPassThroughSeveralTopicsToASuppression) {
                     .repartition("first")
                     .repartition("second")
                     .group_by_key()
-                    .windowed(tumbling(10s))
+                    .windowed(tumbling(10s).grace(0s))
                     .count()
                     .suppress(until_window_closes()));
   write_all(0, 100);
@@ -138,7 +140,7 @@ TEST_P(Watermarks, TheyPassThroughSeveralTopicsToASuppression) {
 
 TEST_P(Watermarks, OpenWindowsSurviveARestoreWhileAWriterLags) {
   flow_.use_watermarks(1h);
-  write_results(by_shop().group_by_key().windowed(tumbling(10s)).emit_on_close().count());
+  write_results(by_shop().group_by_key().windowed(tumbling(10s).grace(0s)).emit_on_close().count());
   write(0, 0, 100);
   write(1, 0, 100);
   write(2, 0, 15);
@@ -154,7 +156,7 @@ TEST_P(Watermarks, OpenWindowsSurviveARestoreWhileAWriterLags) {
 
 TEST_P(Watermarks, AnIdleWriterIsNotWaitedFor) {
   flow_.use_watermarks(3s);
-  write_results(by_shop().group_by_key().windowed(tumbling(10s)).emit_on_close().count());
+  write_results(by_shop().group_by_key().windowed(tumbling(10s).grace(0s)).emit_on_close().count());
   start();
   for (std::int64_t second = 0; second < 25; ++second) {
     write(0, second, second + 1);
@@ -166,7 +168,7 @@ TEST_P(Watermarks, AnIdleWriterIsNotWaitedFor) {
 TEST_P(Watermarks, TheWallClockClosesTheLastSessionsOnce) {
   flow_.use_watermarks(3s);
   flow_.close_windows_by_wall_clock(1min);
-  write_results(by_shop().group_by_key().windowed(sessions(2s)).emit_on_close().count());
+  write_results(by_shop().group_by_key().windowed(sessions(2s).grace(0s)).emit_on_close().count());
   write_all(0, 100);
   start();
   expect_results(2, "300");
@@ -179,7 +181,7 @@ TEST_P(Watermarks, TheWallClockClosesTheLastSessionsOnce) {
 TEST_P(Watermarks, AJoinOfStreamsKeepsThePartnersOfASlowWriter) {
   flow_.use_watermarks(3s);
   const auto orders = by_shop().repartition("orders");
-  orders.join(orders, [](const text&, const text&) { return text("pair"); }, within(1ms)).to("out");
+  orders.join(orders, [](const text&, const text&) { return text("pair"); }, within(1ms).grace(0s)).to("out");
   write_all(0, 50);
   start();
   expect_results(900, "pair");
@@ -187,7 +189,7 @@ TEST_P(Watermarks, AJoinOfStreamsKeepsThePartnersOfASlowWriter) {
 
 TEST_P(Watermarks, WindowsThatWaitedForThemCloseAfterARestartWithoutANewRecord) {
   flow_.use_watermarks(20s);
-  write_results(by_shop().group_by_key().windowed(tumbling(10s)).emit_on_close().count());
+  write_results(by_shop().group_by_key().windowed(tumbling(10s).grace(0s)).emit_on_close().count());
   write(0, 0, 100);
   start();
   cluster_.live(10s);
@@ -205,7 +207,7 @@ TEST_P(Watermarks, ABacklogAfterAPauseIsCountedInFullBesideAnInputWithoutThem) {
                     .group_by_key()
                     .cogroup<std::int64_t>(count)
                     .cogroup(flow_.stream<text, text>("direct").group_by_key(), count)
-                    .windowed(tumbling(10s))
+                    .windowed(tumbling(10s).grace(0s))
                     .aggregate(0)
                     .suppress(until_window_closes()));
   start();
@@ -218,7 +220,7 @@ TEST_P(Watermarks, ABacklogAfterAPauseIsCountedInFullBesideAnInputWithoutThem) {
 TEST_P(Watermarks, AnIdleWriterThatWasKilledIsWaitedFor) {
   flow_.use_watermarks(2s);
   flow_.close_windows_by_wall_clock(1h);
-  write_results(by_shop().group_by_key().windowed(tumbling(10s)).emit_on_close().count());
+  write_results(by_shop().group_by_key().windowed(tumbling(10s).grace(0s)).emit_on_close().count());
   const auto options = cluster_.options({{"processing.guarantee", GetParam()}, {"session.timeout.ms", "25000"}});
   simulated_instance& other = cluster_.add_instance();
   instance_.start(flow_, options);
@@ -237,7 +239,8 @@ TEST_P(Watermarks, TheyAndTheWallClockReleaseTheUnmatchedRecordsOfAJoin) {
   flow_.close_windows_by_wall_clock(1min);
   by_shop()
       .left_join(
-          flow_.stream<text, text>("other"), [](const text&, const text*) { return text("alone"); }, within(5s))
+          flow_.stream<text, text>("other"), [](const text&, const text*) { return text("alone"); },
+          within(5s).grace(0s))
       .to("out");
   write_all(0, 20);
   start();
@@ -247,10 +250,10 @@ TEST_P(Watermarks, TheyAndTheWallClockReleaseTheUnmatchedRecordsOfAJoin) {
 TEST_P(Watermarks, FinalResultsAreNotLateInTheNextWindowsThatTheWallClockCloses) {
   flow_.use_watermarks(2s);
   flow_.close_windows_by_wall_clock(1s);
-  const auto sessions_of_shops = by_shop().group_by_key().windowed(sessions(15s)).emit_on_close().count();
+  const auto sessions_of_shops = by_shop().group_by_key().windowed(sessions(15s).grace(0s)).emit_on_close().count();
   write_results(sessions_of_shops.to_stream()
                     .group_by([](const std::int64_t&) { return text("all"); })
-                    .windowed(tumbling(5s))
+                    .windowed(tumbling(5s).grace(0s))
                     .emit_on_close()
                     .count());
   start();
@@ -262,10 +265,10 @@ TEST_P(Watermarks, FinalResultsAreNotLateInTheNextWindowsThatTheWallClockCloses)
 
 TEST_P(Watermarks, FinalResultsOfAQuietPartitionAreNotLateInTheNextWindows) {
   flow_.use_watermarks(3s);
-  const auto per_shop = by_shop().group_by_key().windowed(tumbling(10s)).emit_on_close().count();
+  const auto per_shop = by_shop().group_by_key().windowed(tumbling(10s).grace(0s)).emit_on_close().count();
   write_results(per_shop.to_stream()
                     .group_by([](const std::int64_t&) { return text("all"); })
-                    .windowed(tumbling(10s))
+                    .windowed(tumbling(10s).grace(0s))
                     .emit_on_close()
                     .count());
   for (char shop = 'a'; shop <= 'j'; ++shop) cluster_.send("in", {"order", text(1, shop), start_ms_}, partition_id(0));
@@ -338,7 +341,7 @@ TEST_P(Watermarks, WindowsWaitForTheTimersThatTheWallClockFiresInAnIdleTask) {
     void on_record(const record<text, text>&) override {}
   };
   const auto ticks = flow_.stream<text, text>("in").process<ticker>({});
-  write_results(ticks.group_by_key().windowed(tumbling(2s)).emit_on_close().count());
+  write_results(ticks.group_by_key().windowed(tumbling(2s).grace(0s)).emit_on_close().count());
   start();
   for (int second = 0; second < 60; ++second) {
     start_ms_ = cluster_.wall_ms();
@@ -371,7 +374,7 @@ TEST_P(Watermarks, APartitionsTimeSurvivesARestartWhileTheyLagBehindIt) {
 TEST_P(Watermarks, TheWallClockWaitsForAnOpenTransactionAndSaysSo) {
   flow_.use_watermarks(2s);
   flow_.close_windows_by_wall_clock(2s);
-  write_results(by_shop().group_by_key().windowed(tumbling(10s)).emit_on_close().count());
+  write_results(by_shop().group_by_key().windowed(tumbling(10s).grace(0s)).emit_on_close().count());
   start_reading_committed();
   write_in_transaction(0, cluster_.wall_ms(), [&] { cluster_.live(70s); });
   expect_results(1, "1");
@@ -380,7 +383,7 @@ TEST_P(Watermarks, TheWallClockWaitsForAnOpenTransactionAndSaysSo) {
 
 TEST_P(Watermarks, AWriterWhoseInputHasAnOpenTransactionIsNotIdle) {
   flow_.use_watermarks(2s);
-  write_results(by_shop().group_by_key().windowed(tumbling(10s)).emit_on_close().count());
+  write_results(by_shop().group_by_key().windowed(tumbling(10s).grace(0s)).emit_on_close().count());
   start_reading_committed();
   write_in_transaction(1, start_ms_, [&] {
     cluster_.live(3s);
@@ -447,7 +450,7 @@ TEST_P(Watermarks, AProgramThatWouldLoseWaitingRecordsIsRefused) {
 TEST_P(Watermarks, LateRecordsAreReportedAgainWithTheirCountAndARemedy) {
   flow_.use_watermarks(3s);
   const auto orders = by_shop().repartition("shops");
-  write_results(orders.group_by_key().windowed(tumbling(10s)).emit_on_close().count());
+  write_results(orders.group_by_key().windowed(tumbling(10s).grace(0s)).emit_on_close().count());
   orders.to_table({.name = "last", .step = "table"}).to_stream().to("late");
   write_all(100, 101);
   start();
@@ -479,7 +482,6 @@ TEST_P(Watermarks, AnAggregateReportsAKeyWhoseRecordsAreOutOfOrder) {
 }
 
 TEST_P(Watermarks, AProbedAggregateIsReportedOnlyIfItsFunctionDependsOnTheOrder) {
-  flow_ = builder({.probe_aggregators = true});
   flow_.use_watermarks(3s);
   const auto orders = flow_.stream<text, text>("in").group_by_key();
   static_cast<void>(orders.reduce([](const text&, const text& last) { return last; }, {.step = "last"}));
@@ -500,7 +502,7 @@ TEST_P(Watermarks, AProbedAggregateIsReportedOnlyIfItsFunctionDependsOnTheOrder)
 
 TEST_P(Watermarks, AWriterWithASlowClockIsReported) {
   flow_.use_watermarks(5s);
-  write_results(by_shop().group_by_key().windowed(tumbling(10s)).emit_on_close().count());
+  write_results(by_shop().group_by_key().windowed(tumbling(10s).grace(0s)).emit_on_close().count());
   start();
   for (int round = 0; round < 65; ++round) {
     start_ms_ = cluster_.wall_ms();
@@ -514,7 +516,7 @@ TEST_P(Watermarks, AWriterWithASlowClockIsReported) {
 TEST_P(Watermarks, TheWallClockWaitsForTheProducersAfterAnOutage) {
   flow_.use_watermarks(2s);
   flow_.close_windows_by_wall_clock(5s);
-  write_results(by_shop().group_by_key().windowed(sessions(3s)).emit_on_close().count());
+  write_results(by_shop().group_by_key().windowed(sessions(3s).grace(0s)).emit_on_close().count());
   start();
   cluster_.live(10s);
   start_ms_ = cluster_.wall_ms();
@@ -527,7 +529,7 @@ TEST_P(Watermarks, TheWallClockWaitsForTheProducersAfterAnOutage) {
 TEST_P(Watermarks, TheWallClockAlsoWaitsAfterAnOutageThatIsHardlyLongerThanTheIdleTime) {
   flow_.use_watermarks(10s);
   flow_.close_windows_by_wall_clock(5s);
-  write_results(by_shop().group_by_key().windowed(sessions(3s)).emit_on_close().count());
+  write_results(by_shop().group_by_key().windowed(sessions(3s).grace(0s)).emit_on_close().count());
   start();
   start_ms_ = cluster_.wall_ms();
   for (int second = 0; second < 20; ++second) {

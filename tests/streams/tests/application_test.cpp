@@ -48,6 +48,7 @@ class Application : public ::testing::Test {
     return {.application_id = "app",
             .bootstrap_servers = cluster_->bootstrap_servers(),
             .state_dir = state_,
+            .guarantee = guarantee::at_least_once,
             .commit_interval_ms = 100};
   }
 

@@ -25,7 +25,10 @@ class Queries : public ::testing::Test {
   void TearDown() override { std::filesystem::remove_all(state_); }
 
   application_options options() const {
-    return {.application_id = "app", .bootstrap_servers = cluster_.bootstrap_servers(), .state_dir = state_};
+    return {.application_id = "app",
+            .bootstrap_servers = cluster_.bootstrap_servers(),
+            .state_dir = state_,
+            .guarantee = guarantee::at_least_once};
   }
   void write(std::string_view topic, std::string_view key, std::string_view value) {
     ASSERT_TRUE(producer_.send({.topic = topic, .key = as_bytes(key), .value = as_bytes(value)}).get());

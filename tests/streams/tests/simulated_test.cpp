@@ -36,6 +36,7 @@ class simulated_count {
       flow.stream<std::string, std::string>("words").group_by_key().count({.name = "words"}).to_stream().to("counts");
       return std::make_shared<application>(application::start(flow, {.application_id = "app",
                                                                      .bootstrap_servers = cluster_.bootstrap_servers(),
+                                                                     .guarantee = guarantee::at_least_once,
                                                                      .commit_interval_ms = 300,
                                                                      .client = {.world = on.world()}})
                                                .value());

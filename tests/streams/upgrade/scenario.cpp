@@ -5,13 +5,12 @@
 
 namespace moldau::streams::upgrade {
 
-builder make_topology() {
+builder make_topology(builder flow) {
   using namespace std::chrono_literals;
   using text = std::string;
   const auto pair_up = [](const text* left, const text* right) {
     return (left != nullptr ? *left : "-") + (right != nullptr ? *right : "-");
   };
-  builder flow;
   const auto left = flow.stream<text, text>("left");
   const auto right = flow.stream<text, text>("right");
   const auto rows = right.to_table();

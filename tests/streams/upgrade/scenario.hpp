@@ -24,7 +24,8 @@ struct input_record {
   std::int64_t timestamp_ms = 0;
 };
 
-[[nodiscard]] builder make_topology();
+/// Adds the steps to `flow`.
+[[nodiscard]] builder make_topology(builder flow = builder());
 [[nodiscard]] std::vector<std::string> input_topics();
 [[nodiscard]] std::vector<std::string> output_topics();
 /// Times rise with the index, so the order of processing is fixed.

@@ -3,6 +3,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <atomic>
 #include <chrono>
 #include <filesystem>
 #include <fstream>
@@ -39,7 +40,7 @@ std::optional<std::string> read_bytes(std::istream& from) {
 
 /// The results of the input records from `first` on.
 results results_without_upgrade(std::size_t first) {
-  streams_testing::topology_driver driver(make_topology());
+  streams_testing::topology_driver driver(make_topology(builder({.watermarks = false})));
   results out;
   for (std::size_t i = 0; i < records_in_all; ++i) {
     const input_record in = input_at(i);
@@ -128,10 +129,11 @@ class StreamsUpgrade : public ::testing::Test {
     std::map<std::string, std::int64_t> restored;
     application_options options{
         .application_id = application_id, .bootstrap_servers = cluster_.bootstrap_servers(), .state_dir = state_};
+    options.guarantee = guarantee::at_least_once;
     options.on_restore = [&](const restore_progress& each) {
       if (!each.store.contains("SUPPRESS")) restored[each.store] = each.end - each.from;
     };
-    auto app = application::start(make_topology(), options).value();
+    auto app = application::start(make_topology(builder({.watermarks = false})), options).value();
     await_results(expected);
     const result<void> closed = app.close();
     EXPECT_TRUE(closed) << closed.error().message;
@@ -177,6 +179,34 @@ TEST_F(StreamsUpgrade, CompletesAFolderThatIsBehindItsChangelogs) {
   const auto restored = expect_right_results_from(records_until_kill);
   EXPECT_THAT(restored, Each(Pair(_, Gt(0))));
   EXPECT_LT(restored.at("named"), changes);
+}
+
+/// Watermarks change the order and the number of some updates, so this compares each key's last result.
+TEST_F(StreamsUpgrade, GoesOnWithTodaysDefaultsFromItsOwnStoresAndTopics) {
+  load_folder("killed");
+  load_topics("killed");
+  const auto last_results = [](const auto& records) {
+    std::map<std::optional<std::string>, std::optional<std::string>> out;
+    for (const auto& each : records) out[each.key] = each.value;
+    return out;
+  };
+  const results expected = results_without_upgrade(records_until_kill);
+  application_options options{
+      .application_id = application_id, .bootstrap_servers = cluster_.bootstrap_servers(), .state_dir = state_};
+  std::atomic<std::int64_t> restored = 0;
+  options.on_restore = [&](const restore_progress& each) {
+    if (!each.store.contains("SUPPRESS")) restored += each.end - each.from;
+  };
+  auto app = application::start(make_topology(), options).value();
+  await_results(
+      {{"counts", expected.at("counts")}, {"windows", expected.at("windows")}, {"joined", expected.at("joined")}});
+  const result<void> closed = app.close();
+  EXPECT_TRUE(closed) << closed.error().message;
+  for (const char* topic : {"counts", "windows", "joined"})
+    EXPECT_EQ(last_results(cluster_.records({topic, partition_id(0)})), last_results(expected.at(topic))) << topic;
+  EXPECT_EQ(restored, 0);
+  const auto topics = admin_.list_topics().get().value();
+  for (const client::listed_topic& topic : topics) EXPECT_FALSE(topic.name.contains("-input-")) << topic.name;
 }
 
 TEST_F(StreamsUpgrade, RestoresFromTheChangelogsWithoutAFolder) {

@@ -10,7 +10,7 @@ using moldau::streams_testing::topology_driver;
 
 /// Counts each page's clicks per minute, and sends the count when the minute is over.
 ms::builder clicks_per_minute() {
-  ms::builder flow({.edition = 2027});
+  ms::builder flow;
   flow.stream<std::string, std::string>("clicks")  // page -> user
       .group_by_key()
       .windowed(ms::tumbling(1min).grace(0s))

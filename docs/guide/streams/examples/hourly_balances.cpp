@@ -9,7 +9,7 @@ namespace ms = moldau::streams;
 
 /// Writes each shop's hourly sales minus its refunds to that shop's own topic.
 ms::builder hourly_balances() {
-  ms::builder flow({.edition = 2027});
+  ms::builder flow;
   const auto sales = flow.stream<std::string, std::int64_t>("sales").group_by_key();  // shop -> cents
   const auto refunds = flow.stream<std::string, std::int64_t>("refunds").group_by_key();
   sales.cogroup<std::int64_t>([](std::int64_t& balance, std::int64_t cents) { balance += cents; })

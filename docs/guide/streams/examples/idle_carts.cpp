@@ -28,7 +28,7 @@ class idle_carts final : public ms::record_processor<std::string, std::string> {
 };
 
 ms::builder find_idle_carts() {
-  ms::builder flow({.edition = 2027});
+  ms::builder flow;
   flow.add_store(ms::make_key_value_store("last-click"));
   flow.stream<std::string, std::string>("cart-clicks").process<idle_carts>({"last-click"}).to("idle-carts");
   return flow;

@@ -6,7 +6,7 @@
 namespace ms = moldau::streams;
 
 ms::builder order_countries() {
-  ms::builder flow({.edition = 2027});
+  ms::builder flow;
   const auto customers = ms::row_table(flow, "shop.public.customers", {.name = "customers"});
   ms::row_stream(flow, "orders")
       .select_key([](const ms::row& order) { return order.text("customer"); })

@@ -6,7 +6,7 @@ namespace ms = moldau::streams;
 
 /// Orders are keyed by their number, and their values are "customer:product". Customers are keyed by their id.
 ms::builder invoices() {
-  ms::builder flow({.edition = 2027});
+  ms::builder flow;
   const auto customers = flow.table<std::string, std::string>("customers", {.name = "customers"});
   flow.table<std::string, std::string>("orders", {.name = "orders"})
       .join(

@@ -22,7 +22,7 @@ struct order {
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(order, customer, cents)
 
 moldau::result<void> total_orders(const std::string& properties_file) {
-  ms::builder flow({.edition = 2027});
+  ms::builder flow;
   flow.stream<std::string, order>("orders-json", moldau::serde<std::string>(), json_serde<order>())
       .map([](const order& o) { return std::pair(o.customer, o.cents); })
       .group_by_key()
@@ -31,7 +31,7 @@ moldau::result<void> total_orders(const std::string& properties_file) {
       .to("totals-json", moldau::serde<std::string>(), json_serde<std::int64_t>());
 
   MOLDAU_TRY_ASSIGN(ms::application_options options, ms::application_options::from_file(properties_file));
-  options.on_read_error = ms::on_error::skip;
+  options.on_bad_record = ms::on_error::skip;
   return ms::run_until_signal(flow, std::move(options));
 }
 // guide]

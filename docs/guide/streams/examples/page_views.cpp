@@ -10,7 +10,7 @@ namespace ms = moldau::streams;
 
 /// Joins each view with its user's country, and counts the views of each country and page.
 ms::builder views_by_country() {
-  ms::builder flow({.edition = 2027});
+  ms::builder flow;
   const auto users = flow.table<std::string, std::string>("users", {.name = "users"});  // id -> country
   flow.stream<std::string, std::string>("views")                                        // id -> page
       .join(users, [](const std::string& page, const std::string& country) { return country + " " + page; })

@@ -9,7 +9,7 @@ namespace ms = moldau::streams;
 
 /// Joins each order with the price at the order's time, even if that price arrives up to a minute late.
 ms::builder priced_orders() {
-  ms::builder flow({.edition = 2027});
+  ms::builder flow;
   const auto prices = flow.table<std::string, std::int64_t>("prices", {.name = "prices", .history_ms = 3'600'000});
   flow.stream<std::string, std::int64_t>("orders")  // product -> amount
       .join(

@@ -1,7 +1,7 @@
 import sys
 import moldau.streams as ms
 
-flow = ms.Builder(edition=2027)
+flow = ms.Builder()
 products = flow.table("products", "products")
 flow.stream("purchases").select_key(ms.field("product")).join(
     products,

@@ -2,7 +2,7 @@ import sys
 from datetime import timedelta
 import moldau.streams as ms
 
-flow = ms.Builder(edition=2027)
+flow = ms.Builder()
 paid = flow.stream("orders").filter(ms.field("status") == "paid")
 per_minute = paid.group_by(ms.field("shop")).windowed(ms.tumbling(timedelta(minutes=1), grace=timedelta(seconds=10)))
 totals = per_minute.sum("amount", "revenue").to_stream()

@@ -19,7 +19,7 @@ struct sale {
 /// Sums each product's revenue per minute, from the orders that are paid within ten minutes. Both topics are keyed by
 /// the order's number. An order's value is its product, and a payment's value is its amount in cents.
 ms::builder revenue_per_minute() {
-  ms::builder flow({.edition = 2027});
+  ms::builder flow;
   const auto payments = flow.stream<std::string, std::int64_t>("payments");
   flow.stream<std::string, std::string>("sold")
       .join(payments, [](const std::string& product, std::int64_t cents) { return sale{product, cents}; },

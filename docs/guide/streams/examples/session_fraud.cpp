@@ -14,7 +14,7 @@ namespace ms = moldau::streams;
 
 /// Reports a card once its payments in one session exceed 1000.00. A session ends after five minutes without a payment.
 ms::builder suspicious_cards() {
-  ms::builder flow({.edition = 2027});
+  ms::builder flow;
   flow.stream<std::string, std::int64_t>("card-payments")  // card -> cents
       .group_by_key()
       .windowed(ms::sessions(5min).grace(1min))

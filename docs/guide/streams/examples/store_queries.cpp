@@ -43,7 +43,7 @@ int main(int, char** arguments) {
     producer.send({.topic = "stock", .key = moldau::as_bytes(item), .value = moldau::as_bytes(amount)}).get().value();
   }
 
-  ms::builder flow({.edition = 2027});
+  ms::builder flow;
   static_cast<void>(flow.table<std::string, std::string>("stock", {.name = "stock"}));
   auto app = ms::application::start(
                  flow, {.application_id = "store-queries", .bootstrap_servers = {arguments[1]}, .state_dir = state})

@@ -17,7 +17,7 @@ namespace ms = moldau::streams;
 
 /// Counts each page's views per minute. A view's value is its page.
 ms::builder views_per_minute() {
-  ms::builder flow({.edition = 2027});
+  ms::builder flow;
   flow.stream<std::string, std::string>("page-views")
       .filter([](const std::string& page) { return page != "/health"; })
       .group_by([](const std::string& page) { return page; })

@@ -19,7 +19,7 @@ std::vector<std::string> words_of(const std::string& line) {
 }
 
 ms::builder count_words() {
-  ms::builder flow({.edition = 2027});
+  ms::builder flow;
   flow.stream<std::string, std::string>("lines")
       .flat_map_values(words_of)
       .group_by([](const std::string& word) { return word; })

@@ -128,11 +128,11 @@ TEST(RowTable, ATruncationFailsWithARemedyThatWorks) {
     const auto truncate = [](topology_driver& driver, const char* topic) {
       driver.send_bytes(topic, {.key = {}, .value = event("t", "null"), .timestamp_ms = 1});
     };
-    for (const char* topic : {"customers", "orders"}) {
-      topology_driver failing(flow);
-      EXPECT_THAT([&] { truncate(failing, topic); },
-                  ThrowsMessage<std::runtime_error>(HasSubstr("set on_read_error to skip")));
-    }
+    topology_driver strict(flow);
+    // A stream has no rows that could become stale.
+    truncate(strict, "orders");
+    EXPECT_THAT([&] { truncate(strict, "customers"); },
+                ThrowsMessage<std::runtime_error>(HasSubstr("set on_read_error to skip")));
 
     topology_driver driver(flow, {.on_error = [](const failed_record&) { return on_error::skip; }});
     driver.send_bytes("customers", {.key = key_seven, .value = event("r", R"({"name":"Ada"})"), .timestamp_ms = 1});

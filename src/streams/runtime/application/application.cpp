@@ -17,9 +17,10 @@
 #include "streams/operators/join_lookups.hpp"
 #include "streams/runtime/application/application_impl.hpp"
 #include "streams/runtime/application/host_and_port.hpp"
+#include "streams/runtime/checks/abandoned_topics.hpp"
 #include "streams/runtime/task/failures.hpp"
-#include "streams/runtime/topics/abandoned_topics.hpp"
 #include "streams/runtime/topics/internal_topics.hpp"
+#include "streams/runtime/topics/stored_layout.hpp"
 #include "streams/topology/serde_topics.hpp"
 #include "streams/topology/step_names.hpp"
 
@@ -67,23 +68,28 @@ result<void> check_options(const application_options& options) {
   return fail(errc::invalid_argument, fmt::format("{}", fmt::join(mistakes, "\n")));
 }
 
-/// Returns whether exactly-once was turned on.
-bool apply_default_guarantee(const topology_parts& parts, application_options& options) {
-  if (!parts.is_exactly_once_by_default || options.guarantee) return false;
-  options.guarantee = guarantee::exactly_once;
-  return true;
-}
-
 result<client_settings> settle_and_check_clients(const application_options& options) {
   MOLDAU_TRY_ASSIGN(client_settings clients, settle_clients(options));
   client::producer_options producer = clients.producer;
-  if (options.guarantee == guarantee::exactly_once) producer.transactional_id = options.application_id;
   MOLDAU_TRY(producer.validate());
+  if (options.guarantee != guarantee::exactly_once) return clients;
+  producer.transactional_id = options.application_id;
+  if (const result<void> valid = producer.validate(); !valid)
+    return fail(valid.error().code, valid.error().message + at_least_once_remedy);
   return clients;
+}
+
+void fill_error_policies(application_options& options) {
+  for (error_policy* each : {&options.on_read_error, &options.on_processing_error, &options.on_write_error}) {
+    if (!each->is_set()) *each = options.on_bad_record;
+    if (each->fixed() == on_error::dead_letter && options.dead_letter_topic.empty())
+      options.dead_letter_topic = default_dead_letter_topic(options);
+  }
 }
 
 void fill_defaults(const topology_parts& parts, application_options& options) {
   options.commit_interval_ms = commit_interval_of(options);
+  fill_error_policies(options);
   client::client_options& client = options.client;
   if (!options.bootstrap_servers.empty()) client.bootstrap_servers = options.bootstrap_servers;
   // So that brokers' logs and quotas tell applications apart.
@@ -110,14 +116,6 @@ void fill_defaults(const topology_parts& parts, application_options& options) {
     static_cast<void>(std::fwrite(text.data(), 1, text.size(), stderr));
   };
   if (is_real && !client.thread) client.thread = client::io_thread::start(client.log);
-}
-
-/// The caller may go on adding steps. The copy keeps the original alive, since tables' nodes refer to it.
-std::shared_ptr<const topology> copy_of(std::shared_ptr<const topology> original) {
-  const auto both = std::make_shared<std::pair<std::shared_ptr<const topology>, topology>>();
-  both->second.parts() = original->parts();
-  both->first = std::move(original);
-  return {both, &both->second};
 }
 
 /// A flush or a burst gets a quarter of the time after which the transaction or the membership would end.
@@ -158,16 +156,12 @@ result<application> application::impl::start(std::shared_ptr<const topology> flo
                                              std::unique_ptr<storage_keeper> storage, const std::stop_token& cancel) {
   MOLDAU_TRY(flow->check());
   MOLDAU_TRY(check_options(options));
-  const bool has_default_guarantee = apply_default_guarantee(flow->parts(), options);
   fill_defaults(flow->parts(), options);
   bind_serdes(flow->parts(), options.application_id);
-  result<client_settings> settled = settle_and_check_clients(options);
-  if (!settled && has_default_guarantee) {
-    settled.error().message +=
-        "\nthe builder's edition turns on exactly-once: remove the settings that conflict with it, or set "
-        "processing.guarantee=at_least_once";
-  }
-  MOLDAU_TRY_ASSIGN(client_settings clients, std::move(settled));
+  MOLDAU_TRY_ASSIGN(client_settings clients, settle_and_check_clients(options));
+  if (options.guarantee == guarantee::exactly_once)
+    options.commit_interval_ms =
+        std::min<std::int64_t>(options.commit_interval_ms, clients.producer.transaction_timeout_ms / 2);
   if (!clients.ignored.empty()) {
     options.client.log(log_severity::warn,
                        fmt::format("these properties have no effect: {}", fmt::join(clients.ignored, ", ")));
@@ -179,6 +173,7 @@ result<application> application::impl::start(std::shared_ptr<const topology> flo
   }
   const bool is_real = options.client.world.is_real();
   if (!is_real) options.threads = 1;
+  // The caller may go on adding steps.
   auto body =
       std::make_shared<impl>(copy_of(std::move(flow)), std::move(options), std::move(clients), std::move(storage));
   auto begun = body->begin();

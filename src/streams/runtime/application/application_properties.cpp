@@ -14,8 +14,8 @@
 #include "core/rt/world.hpp"
 #include "moldau/client/io_thread.hpp"
 #include "moldau/streams/application.hpp"
-#include "streams/runtime/application/client_settings.hpp"
 #include "streams/runtime/application/host_and_port.hpp"
+#include "streams/runtime/services/client_settings.hpp"
 
 namespace moldau::streams {
 namespace {
@@ -194,6 +194,15 @@ result<application_options> application_options::from_properties(const client::p
   for (const std::string_view prefix : {"default.", ""}) {
     in.take_policy(fmt::format("{}deserialization.exception.handler", prefix), out.on_read_error, has_dead_letters);
     in.take_policy(fmt::format("{}production.exception.handler", prefix), out.on_write_error, has_dead_letters);
+  }
+  if (const auto policy = in.take("bad.record.policy")) {
+    const std::map<std::string, on_error> policies{
+        {"fail", on_error::fail}, {"skip", on_error::skip}, {"dead_letter", on_error::dead_letter}};
+    if (policies.contains(*policy)) {
+      out.on_bad_record = policies.at(*policy);
+    } else {
+      in.wrong("bad.record.policy", "must be fail, skip or dead_letter");
+    }
   }
   in.take_policy("processing.exception.handler", out.on_processing_error, has_dead_letters);
   if (const auto wanted = in.take("processing.guarantee"); wanted == "exactly_once_v2") {

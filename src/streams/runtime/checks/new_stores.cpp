@@ -6,14 +6,13 @@
 #include <optional>
 #include <vector>
 
-#include "streams/runtime/checks/store_formats.hpp"
-#include "streams/runtime/checks/table_topics.hpp"
-#include "streams/runtime/topics/abandoned_topics.hpp"
-#include "streams/runtime/topics/offset_metadata.hpp"
+#include "streams/runtime/checks/abandoned_topics.hpp"
+#include "streams/runtime/commit/offset_metadata.hpp"
+#include "streams/runtime/commit/store_formats.hpp"
+#include "streams/runtime/commit/table_topics.hpp"
 #include "streams/state/replaced_rows.hpp"
 #include "streams/state/waiting_records.hpp"
 #include "streams/topology/derived_names.hpp"
-#include "streams/topology/edition.hpp"
 
 namespace moldau::streams {
 namespace {
@@ -89,64 +88,6 @@ std::optional<std::string> find_former_name(const topology_parts& parts, const s
   return std::nullopt;
 }
 
-result<void> refuse_derived_name(const application_plan& plan, const std::string& former, const std::string& now) {
-  return fail(errc::invalid_argument,
-              fmt::format("{} is now called {}, so its state would be lost. A program that has only taken the edition "
-                          "goes on with {} in its builder. Otherwise undo the change, or stop all instances and run "
-                          "`moldau streams reset {} --execute`",
-                          former, now, spell_disabled(plan.parts(), "derive_names"), plan.application_id));
-}
-
-/// The commits of a repartition topic hold the times of the steps behind it.
-result<void> check_derived_topics(const application_plan& plan, const std::set<std::string>& read_topics) {
-  for (const auto& [usual, derived] : plan.parts().derived_names) {
-    if (!plan.parts().is_internal(derived + "-repartition")) continue;
-    const std::string former = fmt::format("{}-{}-repartition", plan.application_id, usual);
-    const std::string now = plan.topic_in_cluster(derived + "-repartition");
-    if (read_topics.contains(former) && !read_topics.contains(now))
-      return refuse_derived_name(plan, "topic " + former, now);
-  }
-  return {};
-}
-
-/// A step's times are committed with its task's input, so they would be lost if a repartition topic came in between.
-result<void> check_new_input_copies(const application_plan& plan, const std::set<std::string>& unwritten_topics,
-                                    const std::map<topic_partition, client::committed_offset>& commits,
-                                    const store_formats& committed) {
-  const topology_parts& parts = plan.parts();
-  // Steps that already follow a repartition topic keep their times in its commits.
-  store_formats staying;
-  for (const auto& [partition, commit] : commits) {
-    const auto input = plan.inputs.find(partition.topic);
-    if (input == plan.inputs.end() || unwritten_topics.contains(partition.topic)) continue;
-    if (parts.is_internal(input->second.topic)) staying.merge(read_offset_metadata(commit.metadata).formats);
-  }
-  const auto has_times = [&](const std::string& name) {
-    const node_spec& node = parts.at(name);
-    return std::ranges::any_of(node.stores, [&](const std::string& each) {
-      const store_spec& store = parts.stores.at(each);
-      const bool is_timed = store.kind != store_kind::key_value || store.history_ms || !node.suppression_store.empty();
-      return is_timed && !holds_replaced_rows(store) && !holds_waiting_records(store) &&
-             mentions_store(committed, store) && !mentions_store(staying, store);
-    });
-  };
-  for (const auto& [topic, copy] : parts.input_copies) {
-    const std::string name = plan.topic_in_cluster(copy);
-    if (!unwritten_topics.contains(name)) continue;
-    if (std::ranges::none_of(plan.groups[plan.inputs.at(name).subtopology].nodes, has_times)) continue;
-    return fail(
-        errc::invalid_argument,
-        fmt::format(
-            "a join now reads {} through a repartition topic, which would reopen the closed windows of "
-            "its steps. To go on as before, give the builder {}. If the joined topics differ in their partitions or "
-            "partitioners, also read both as streams, and call repartition() on the join's branch of "
-            "each, followed by to_table() for a table. Otherwise stop all instances and run "
-            "`moldau streams reset {} --execute`",
-            topic, spell_disabled(parts, "repartition_joins"), plan.application_id));
-  }
-  return {};
-}
-
 result<void> check_table_topics(const application_plan& plan, const application_options& options,
                                 const std::map<topic_partition, client::committed_offset>& commits) {
   const std::optional<replaced_topic> found = find_replaced_topic(plan.parts(), commits);
@@ -161,7 +102,7 @@ result<void> check_table_topics(const application_plan& plan, const application_
       plan.application_id);
   // With at-least-once, a later task may commit before the first commit of the table's topic.
   const bool is_certain = !found->is_recreated || options.guarantee == guarantee::exactly_once;
-  if (is_certain && plan.parts().refuses_stale_stores) return fail(errc::invalid_argument, problem);
+  if (is_certain) return fail(errc::invalid_argument, problem);
   options.client.log(client::log_severity::warn, problem);
   return {};
 }
@@ -195,13 +136,44 @@ result<void> check_changed_steps(const application_plan& plan, const application
     problem += fmt::format(R"(. If the change gives the same results for all earlier records, or if you accept the )"
                            R"(difference, {}accept_steps="{}"))",
                            how, contents.steps);
-    if (contents.depends_on_steps && parts.refuses_stale_stores) return fail(errc::invalid_argument, problem);
+    if (contents.depends_on_steps) return fail(errc::invalid_argument, problem);
   }
   options.client.log(client::log_severity::warn, problem);
   return {};
 }
 
 }  // namespace
+
+std::vector<std::string> find_copies_that_reopen_windows(
+    const application_plan& plan, const std::map<topic_partition, client::committed_offset>& commits) {
+  const topology_parts& parts = plan.parts();
+  const std::set<std::string> unwritten_topics = find_unwritten_topics(plan, commits);
+  store_formats committed;
+  for (const auto& [partition, commit] : commits) committed.merge(read_offset_metadata(commit.metadata).formats);
+  // Steps that already follow a repartition topic keep their times in its commits.
+  store_formats staying;
+  for (const auto& [partition, commit] : commits) {
+    const auto input = plan.inputs.find(partition.topic);
+    if (input == plan.inputs.end() || unwritten_topics.contains(partition.topic)) continue;
+    if (parts.is_internal(input->second.topic)) staying.merge(read_offset_metadata(commit.metadata).formats);
+  }
+  const auto has_times = [&](const std::string& name) {
+    const node_spec& node = parts.at(name);
+    return std::ranges::any_of(node.stores, [&](const std::string& each) {
+      const store_spec& store = parts.stores.at(each);
+      const bool is_timed = store.kind != store_kind::key_value || store.history_ms || !node.suppression_store.empty();
+      return is_timed && !holds_replaced_rows(store) && !holds_waiting_records(store) &&
+             mentions_store(committed, store) && !mentions_store(staying, store);
+    });
+  };
+  std::vector<std::string> out;
+  for (const auto& [topic, copy] : parts.input_copies) {
+    const std::string name = plan.topic_in_cluster(copy);
+    const std::vector<std::string>& readers = plan.groups[plan.inputs.at(name).subtopology].nodes;
+    if (unwritten_topics.contains(name) && std::ranges::any_of(readers, has_times)) out.push_back(topic);
+  }
+  return out;
+}
 
 result<void> check_new_stores(const application_plan& plan, const application_options& options,
                               const std::map<topic_partition, client::committed_offset>& commits,
@@ -221,8 +193,6 @@ result<void> check_new_stores(const application_plan& plan, const application_op
   std::set<std::string> last_read_topics = read_topics;
   std::set<std::string> written_topics = existing_topics;
   const std::set<std::string> unwritten_topics = find_unwritten_topics(plan, commits);
-  MOLDAU_TRY(check_new_input_copies(plan, unwritten_topics, commits, formats));
-  MOLDAU_TRY(check_derived_topics(plan, read_topics));
   for (const std::string& topic : unwritten_topics) {
     last_read_topics.erase(topic);
     written_topics.erase(topic);
@@ -260,9 +230,8 @@ result<void> check_new_stores(const application_plan& plan, const application_op
     const std::optional<std::string> topic = find_read_input(plan, name, read_topics, existing_topics);
     if (!topic) continue;
     if (const std::optional<std::string> former = find_former_name(plan.parts(), store, formats)) {
-      if (usual_name_of(plan.parts(), name) != name) return refuse_derived_name(plan, "store " + *former, name);
       return fail(errc::invalid_argument,
-                  fmt::format("store {} is now called {}, because it has no name of its own and the steps before it "
+                  fmt::format("store {} is now called {}, because it had no name of its own and the steps before it "
                               "have changed, so its rows would be lost. "
                               "Undo the change, or give the store a name, with which it starts empty. To fill it "
                               "again, stop all instances and run `moldau streams reset {} --execute`",

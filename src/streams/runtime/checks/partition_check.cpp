@@ -8,8 +8,7 @@
 #include <utility>
 #include <vector>
 
-#include "streams/runtime/checks/key_check.hpp"
-#include "streams/topology/edition.hpp"
+#include "streams/runtime/services/key_check.hpp"
 #include "streams/topology/time_flow.hpp"
 
 namespace moldau::streams {
@@ -178,10 +177,6 @@ result<void> check_store_placements(const thread_services& with, const std::stri
       advice = fmt::format("keys of {} that have moved, or whose partitioner is unknown: keep the new version, {}",
                            topic, reset);
     }
-    if (plan.parts().input_copies.contains(topic)) {
-      advice += fmt::format(". A program that has only taken the edition goes on with {} in its builder",
-                            spell_disabled(plan.parts(), "repartition_joins"));
-    }
     return fail(errc::invalid_argument,
                 fmt::format("the keys of store {} could reach other partitions than their rows are in, because of {}",
                             name, advice));
@@ -245,14 +240,14 @@ void partition_check::report(key_placement placement) {
         "application's. Read the topic as a stream and call repartition(), or set the property partitioner: "
         "librdkafka's default is consistent_random",
         from_.topic);
-    if (!joins_repartitioned_ || !refuse_join(problem)) warn_once(problem);
+    if (joins_repartitioned_) return refuse_join(problem);
+    warn_once(problem);
   }
-  for (const std::string& other : joined_) warn_of_joined_topic(placement, other);
+  for (const std::string& other : joined_) check_joined_topic(placement, other);
 }
 
-void partition_check::warn_of_joined_topic(key_placement placement, const std::string& other) const {
-  key_placements& known = with_.held->placements();
-  const key_placement theirs = known.of(other);
+void partition_check::check_joined_topic(key_placement placement, const std::string& other) const {
+  const key_placement theirs = with_.held->placements().of(other);
   const bool is_own_known = placement.conflicts_with(theirs);
   if (!is_own_known && !theirs.conflicts_with(placement)) return;
   const auto [first, second] = std::minmax(from_.topic, other);
@@ -261,18 +256,13 @@ void partition_check::warn_of_joined_topic(key_placement placement, const std::s
       "{}, because only {} is partitioned by {}: give their producers one partitioner, or read both as streams "
       "and call repartition()",
       heading, is_own_known ? from_.topic : other, (is_own_known ? placement : theirs).partitioner_name());
-  if (!refuse_join(problem) && known.is_new_warning(heading)) with_.warn("{}", problem);
+  refuse_join(problem);
 }
 
-bool partition_check::refuse_join(const std::string& problem) const {
-  const topology_parts& parts = with_.plan.parts();
-  if (!parts.requires_repartition) return false;
-  of_.fail(
-      {errc::invalid_argument,
-       fmt::format("{}. Then run `moldau streams reset {} --execute`, so that the earlier records are joined too. To "
-                   "accept the missed rows, give the builder {}",
-                   problem, with_.plan.application_id, spell_disabled(parts, "require_repartition"))});
-  return true;
+void partition_check::refuse_join(const std::string& problem) const {
+  of_.fail({errc::invalid_argument,
+            fmt::format("{}. Then run `moldau streams reset {} --execute`, so that the earlier records are joined too",
+                        problem, with_.plan.application_id)});
 }
 
 }  // namespace moldau::streams

@@ -6,9 +6,9 @@
 #include <set>
 #include <string>
 
+#include "streams/runtime/commit/offset_metadata.hpp"
+#include "streams/runtime/services/thread_services.hpp"
 #include "streams/runtime/task/task.hpp"
-#include "streams/runtime/thread/thread_services.hpp"
-#include "streams/runtime/topics/offset_metadata.hpp"
 
 namespace moldau::streams {
 
@@ -49,9 +49,8 @@ class partition_check {
   void check(bytes_view key);
   /// Commits record the placement, because a table's topic may get no record for a long time after a restart.
   void report(key_placement placement);
-  void warn_of_joined_topic(key_placement placement, const std::string& other) const;
-  /// Fails the task and returns true, if the program has `require_repartition`.
-  [[nodiscard]] bool refuse_join(const std::string& problem) const;
+  void check_joined_topic(key_placement placement, const std::string& other) const;
+  void refuse_join(const std::string& problem) const;
 
   thread_services& with_;
   task& of_;

@@ -3,7 +3,7 @@
 #include <map>
 #include <string>
 
-#include "streams/runtime/thread/thread_services.hpp"
+#include "streams/runtime/services/thread_services.hpp"
 #include "streams/state/storage.hpp"
 
 namespace moldau::streams {

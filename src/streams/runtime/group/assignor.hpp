@@ -13,8 +13,8 @@
 #include "core/rt/world.hpp"
 #include "moldau/client/assignor.hpp"
 #include "moldau/streams/application.hpp"
-#include "streams/runtime/application/held_state.hpp"
 #include "streams/runtime/group/group_format.hpp"
+#include "streams/runtime/services/held_state.hpp"
 #include "streams/topology/plan.hpp"
 
 namespace moldau::streams {

@@ -6,7 +6,7 @@
 #include <charconv>
 #include <utility>
 
-#include "streams/runtime/checks/store_formats.hpp"
+#include "streams/runtime/commit/store_formats.hpp"
 #include "streams/state/replaced_rows.hpp"
 
 namespace moldau::streams {

@@ -11,7 +11,7 @@
 #include "core/rt/task.hpp"
 #include "moldau/client/admin.hpp"
 #include "moldau/client/consumer.hpp"
-#include "streams/runtime/task/live_task.hpp"
+#include "streams/runtime/live/live_task.hpp"
 
 /// The checks between a task's local state and its changelogs, for active tasks and standbys alike.
 namespace moldau::streams {

@@ -22,7 +22,7 @@ result<std::unique_ptr<global_reader>> global_reader::make(thread_services with)
   thread_services& own = out->with_;
   MOLDAU_TRY_ASSIGN(out->consumer_, client::consumer::make(own.clients.global_consumer));
   MOLDAU_TRY_ASSIGN(out->sender_,
-                    sender::make(own.clients.producer, own.options, own.counts.records, [] { return true; }));
+                    sender::make(own.clients.producer, own.home, own.options, own.counts.records, [] { return true; }));
   return out;
 }
 

@@ -9,9 +9,9 @@
 
 #include "core/rt/task.hpp"
 #include "moldau/client/consumer.hpp"
+#include "streams/runtime/live/sender.hpp"
 #include "streams/runtime/restore/global_state.hpp"
-#include "streams/runtime/thread/sender.hpp"
-#include "streams/runtime/thread/thread_services.hpp"
+#include "streams/runtime/services/thread_services.hpp"
 
 namespace moldau::streams {
 

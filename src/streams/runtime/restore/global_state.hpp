@@ -9,8 +9,8 @@
 #include <string>
 #include <vector>
 
-#include "streams/runtime/thread/task_opener.hpp"
-#include "streams/runtime/thread/thread_services.hpp"
+#include "streams/runtime/restore/changelog_facts.hpp"
+#include "streams/runtime/services/thread_services.hpp"
 
 namespace moldau::streams {
 

@@ -8,7 +8,7 @@
 
 #include "core/rt/task.hpp"
 #include "moldau/client/consumer.hpp"
-#include "streams/runtime/thread/task_set.hpp"
+#include "streams/runtime/live/task_set.hpp"
 
 namespace moldau::streams {
 

@@ -15,8 +15,8 @@
 #include "moldau/client/admin.hpp"
 #include "moldau/client/consumer.hpp"
 #include "streams/runtime/group/assignor.hpp"
+#include "streams/runtime/live/live_task.hpp"
 #include "streams/runtime/restore/changelog_facts.hpp"
-#include "streams/runtime/task/live_task.hpp"
 
 namespace moldau::streams {
 

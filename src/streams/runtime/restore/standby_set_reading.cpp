@@ -5,8 +5,8 @@
 #include <set>
 #include <utility>
 
+#include "streams/runtime/commit/offset_metadata.hpp"
 #include "streams/runtime/restore/standby_set.hpp"
-#include "streams/runtime/topics/offset_metadata.hpp"
 
 /// From the changelogs to the standbys' stores.
 namespace moldau::streams {

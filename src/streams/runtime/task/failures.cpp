@@ -2,41 +2,12 @@
 
 #include <fmt/format.h>
 
-#include <exception>
 #include <vector>
 
-#include "core/base/assert.hpp"
 #include "moldau/streams/application.hpp"
 #include "streams/runtime/task/task.hpp"
 
 namespace moldau::streams {
-
-std::string current_exception_text() {
-  try {
-    throw;
-  } catch (const std::exception& thrown) {
-    return thrown.what();
-  } catch (const base::broken_invariant& broken) {
-    return fmt::format("a defect in moldau: {} doesn't hold at {}:{}", broken.condition, broken.where.file_name(),
-                       broken.where.line());
-  } catch (const char* text) {
-    return text;
-  } catch (const std::string& text) {
-    return text;
-  } catch (...) {
-    return "an exception that is no std::exception";
-  }
-}
-
-bool is_broken_invariant() {
-  try {
-    throw;
-  } catch (const base::broken_invariant&) {
-    return true;
-  } catch (...) {
-    return false;
-  }
-}
 
 std::string describe(const failed_record& record) {
   if (record.topic.empty()) return fmt::format("{} in a punctuation: {}", record.node, record.why.message);
@@ -77,6 +48,10 @@ result<void> send_dead_letter(record_output& to, const std::string& topic, const
   if (sent) return {};
   return fail(sent.error().code, fmt::format("the dead-letter topic {} refuses a record: {}; the record failed in {}",
                                              topic, sent.error().message, describe(record)));
+}
+
+std::string default_dead_letter_topic(const application_options& options) {
+  return "dlq." + options.application_id;
 }
 
 const error_policy& policy_of(const application_options& options, failed_step at) {

@@ -6,6 +6,7 @@
 #include "moldau/core/record.hpp"
 #include "moldau/streams/errors.hpp"
 #include "moldau/streams/metrics.hpp"
+#include "streams/operators/exceptions.hpp"
 
 /// The way of a failed record to the application's handlers and to the dead-letter topic.
 namespace moldau::streams {
@@ -29,11 +30,6 @@ class record_output;
   return why.retriable() && why.code != errc::corrupt_message;
 }
 
-/// The message of the exception that is being handled, whatever its type.
-[[nodiscard]] std::string current_exception_text();
-/// Whether that exception is a failed assertion, which no handler may skip.
-[[nodiscard]] bool is_broken_invariant();
-
 /// A sentence that names the node, the record and the reason.
 [[nodiscard]] std::string describe(const failed_record& record);
 
@@ -41,6 +37,9 @@ class record_output;
 /// `store` names the store that `source` comes from, if it is no input record.
 [[nodiscard]] result<void> send_dead_letter(record_output& to, const std::string& topic, const failed_record& record,
                                             const record_view* source, std::string_view store = {});
+
+/// The topic that an application creates if a policy needs one and `dead_letter_topic` is empty.
+[[nodiscard]] std::string default_dead_letter_topic(const application_options& options);
 
 [[nodiscard]] const error_policy& policy_of(const application_options& options, failed_step at);
 

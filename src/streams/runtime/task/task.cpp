@@ -5,15 +5,15 @@
 #include <algorithm>
 
 #include "core/base/assert.hpp"
+#include "streams/runtime/commit/offset_metadata.hpp"
 #include "streams/runtime/task/failures.hpp"
+#include "streams/runtime/task/ordered_node.hpp"
 #include "streams/runtime/task/task_node.hpp"
-#include "streams/runtime/time/ordered_node.hpp"
-#include "streams/runtime/topics/offset_metadata.hpp"
 #include "streams/state/deletion_times.hpp"
 #include "streams/state/replaced_rows.hpp"
 #include "streams/state/saturated.hpp"
 #include "streams/state/timed_store.hpp"
-#include "streams/topology/edition.hpp"
+#include "streams/topology/id_prefix_serde.hpp"
 #include "streams/topology/step_names.hpp"
 #include "streams/topology/table_loads.hpp"
 #include "streams/topology/time_flow.hpp"
@@ -24,7 +24,7 @@ namespace {
 constexpr const char* inherited_record_advice =
     "\nThis record has already passed the steps before its internal topic. If an earlier version of the program wrote "
     "it, let the failing step accept the old form too, or run that version until its input has been idle for a "
-    "minute. To set such records aside, send them to a dead-letter topic";
+    "minute";
 
 /// No store's name has a space.
 std::string forwarded_clock_name(const node_spec& processor) {
@@ -121,7 +121,7 @@ state_store* task::find_store(std::string_view name) {
 void task::start() {
   for (auto& [name, store] : stores_) {
     auto* const versioned = dynamic_cast<versioned_store*>(store.get());
-    if (versioned != nullptr) versioned->use_clock(nodes_.front()->time_of_operator(name).time_ms);
+    if (versioned != nullptr) versioned->use_clock(time_named(name).time_ms);
     keep_replaced_rows(name, store);
   }
   watch_joined_tables();
@@ -526,6 +526,7 @@ bool task::has_passed_steps(std::string_view topic) const {
 void task::refuse(failed_step at, std::string_view node, std::string_view why, errc code) {
   // After a failed store, say, the record isn't to blame.
   if (failure_) return;
+  if (at == failed_step::read && code == holds_no_record) return around_.count_dropped(node, why);
   failed_record record{.at = at,
                        .topic = topic_,
                        .partition = partition_,
@@ -549,7 +550,8 @@ void task::refuse(failed_step at, std::string_view node, std::string_view why, e
   if (interpreter_ != nullptr) interpreter_->set_failed_record(nullptr);
   if (decided == on_error::fail) {
     const bool is_inherited = at != failed_step::write && record_ != nullptr && has_passed_steps(topic_);
-    fail({errc::invalid_record, describe(record) + (is_inherited ? inherited_record_advice : "")});
+    fail({errc::invalid_record,
+          describe(record) + (is_inherited ? inherited_record_advice : "") + around_.advise_on_failed_record()});
   } else if (decided == on_error::dead_letter) {
     result<void> sent =
         send_dead_letter(around_.output(), around_.dead_letter_topic(), record,

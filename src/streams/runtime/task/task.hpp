@@ -79,6 +79,8 @@ class task_surroundings {
   [[nodiscard]] virtual bool has_sibling_tasks() const { return false; }
   /// Where `on_error::dead_letter` sends records.
   [[nodiscard]] virtual std::string dead_letter_topic() const = 0;
+  /// The last line of the error for a record that has stopped the task.
+  [[nodiscard]] virtual std::string advise_on_failed_record() const { return {}; }
   virtual void count_dropped(std::string_view node, std::string_view why) = 0;
   /// The key's partition in a repartition topic that has a partitioner of its own. None for other topics.
   [[nodiscard]] virtual std::optional<partition_id> kept_partition(std::string_view /*topic*/,

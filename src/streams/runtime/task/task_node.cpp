@@ -6,12 +6,13 @@
 
 #include "core/base/topic_name.hpp"
 #include "streams/operators/producer_jitter.hpp"
+#include "streams/runtime/commit/offset_metadata.hpp"
 #include "streams/runtime/task/change_format.hpp"
 #include "streams/runtime/task/failures.hpp"
-#include "streams/runtime/topics/offset_metadata.hpp"
 #include "streams/state/big_endian.hpp"
 #include "streams/state/read_only_store.hpp"
 #include "streams/state/saturated.hpp"
+#include "streams/topology/former_layout.hpp"
 #include "streams/topology/id_prefix_serde.hpp"
 #include "streams/topology/time_flow.hpp"
 
@@ -39,16 +40,22 @@ bool reports_older_records(const topology_parts& parts, const node_spec& node, b
 
 }  // namespace
 
+operator_time& task_node::time_of_operator(std::string_view store) {
+  return task_.time_named(stored_name_of(task_.parts_, store));
+}
+
 std::int64_t& task_node::time_seen_by(std::string_view store) {
-  const std::string name = task::seen_clock_name(store);
+  const std::string stored = stored_name_of(task_.parts_, store);
+  const std::string name = task::seen_clock_name(stored);
   if (task_.parts_.watermark_idle_ms) return task_.time_named(name).time_ms;
   const std::int64_t committed_ms = task_.committed_times_[operator_key(name)].time_ms;
-  return task_.seen_times_ms_.try_emplace(std::string(store), committed_ms).first->second;
+  return task_.seen_times_ms_.try_emplace(stored, committed_ms).first->second;
 }
 
 void task_node::forget_time_of_operator(std::string_view store) {
-  task_.operator_times_.erase(operator_key(store));
-  task_.committed_times_.erase(operator_key(store));
+  const std::uint32_t key = operator_key(stored_name_of(task_.parts_, store));
+  task_.operator_times_.erase(key);
+  task_.committed_times_.erase(key);
 }
 
 result_burst& task_node::burst_of(std::string_view store) {
@@ -188,6 +195,8 @@ void task_node::drop_late(std::string_view why) {
 }
 
 state_store& task_node::find_store(std::string_view name) {
+  const auto& stored_names = task_.parts_.stored_names;
+  if (const auto stored = stored_names.find(name); stored != stored_names.end()) name = stored->second;
   const bool is_connected = std::ranges::find(spec_.stores, name) != spec_.stores.end();
   state_store* found = task_.around_.global_store(name);
   // The node that fills a global store has it in its own task.

@@ -33,7 +33,7 @@ class task_node : public operator_context {
   }
   void forward_to(std::size_t child, const untyped_record& out) override { hand_over(*children_.at(child), out); }
   state_store& find_store(std::string_view name) final;
-  [[nodiscard]] operator_time& time_of_operator(std::string_view store) final { return task_.time_named(store); }
+  [[nodiscard]] operator_time& time_of_operator(std::string_view store) final;
   void forget_time_of_operator(std::string_view store) final;
   [[nodiscard]] std::int64_t& time_seen_by(std::string_view store) final;
   [[nodiscard]] bool may_be_replayed() const final { return task_.record_ != nullptr && task_.may_be_replayed_; }

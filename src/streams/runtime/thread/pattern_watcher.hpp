@@ -12,7 +12,7 @@
 #include "core/rt/event.hpp"
 #include "core/rt/task.hpp"
 #include "moldau/client/admin.hpp"
-#include "streams/runtime/thread/task_set.hpp"
+#include "streams/runtime/live/task_set.hpp"
 
 namespace moldau::streams {
 

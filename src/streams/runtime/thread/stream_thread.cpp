@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "streams/runtime/task/failures.hpp"
-#include "streams/runtime/time/table_loader.hpp"
+#include "streams/runtime/thread/table_loader.hpp"
 
 namespace moldau::streams {
 namespace {
@@ -72,12 +72,13 @@ rt::task<result<void>> stream_thread::open_clients() {
     writer.transactional_id =
         fmt::format("{}-{}-{}", with_.options.application_id, with_.held->process().to_string(), with_.number + 1);
   }
-  MOLDAU_CO_TRY_ASSIGN(sender_, sender::make(std::move(writer), with_.options, with_.counts.records,
+  MOLDAU_CO_TRY_ASSIGN(sender_, sender::make(std::move(writer), with_.home, with_.options, with_.counts.records,
                                              [this] { return session_->is_alive(); }));
   MOLDAU_CO_TRY_ASSIGN(admin_, client::admin::make(with_.clients.admin));
   MOLDAU_CO_TRY_ASSIGN(client::consumer reader, client::consumer::make(with_.clients.restore_consumer));
   restorer_.emplace(with_, tasks_, std::move(reader), stopping_.get_token());
   patterns_.emplace(with_, tasks_, *admin_, [this] { cancel_doomed_commit(); });
+  if (follows_live_traffic(with_.plan.parts())) traffic_.emplace(with_, tasks_, *admin_);
   standbys_.emplace(with_, *assignor_, *admin_, *sender_);
   opener_.emplace(with_, tasks_,
                   task_opener::clients{*consumer_, *admin_, *sender_, *restorer_, *patterns_, *assignor_},
@@ -178,13 +179,14 @@ rt::task<result<void>> stream_thread::work() {
     MOLDAU_CO_TRY(co_await start_restored());
     const bool checks_stages = tables.is_due();
     if (!with_.plan.table_loads.empty()) co_await tables.check(assignment_number_, checks_stages);
+    co_await confirm_ends();
     MOLDAU_CO_TRY_ASSIGN(is_busy, co_await process());
+    if (!session_->is_safe(with_.home.now())) co_await session_->refresh();
     // Other threads may wait until a table's markers are committed, even while this one is busy.
     if (!is_busy || checks_stages) {
       co_await find_ends();
       co_await skip_markers();
     }
-    co_await confirm_ends();
     if (is_commit_due()) {
       MOLDAU_CO_TRY(co_await commit(commit_scope::changed_tasks));
       if (with_.queries != nullptr) with_.queries->serve_after_commit();
@@ -292,6 +294,12 @@ rt::task<result<void>> stream_thread::open_tasks() {
     if (stopping_.stop_requested()) co_return result<void>();
     if (!prepared) {
       const error& why = prepared.error();
+      if (why.code == errc::transactional_id_authorization_failed) {
+        co_return fail(why.code,
+                       fmt::format("{}: allow Write and Describe on the transactional ids with the prefix {}-, or "
+                                   "set processing.guarantee=at_least_once",
+                                   why.message, with_.options.application_id));
+      }
       if (!why.retriable() && !is_about_the_transaction(why.code)) co_return prepared;
       with_.warn("tasks can't start yet: {}", why.message);
       for (const task_slot* slot : tasks_.all()) MOLDAU_CO_TRY(tasks_.note_stall(slot->id(), stalled_step::open, why));
@@ -326,6 +334,11 @@ rt::task<result<void>> stream_thread::start_restored() {
   co_return tasks_.check_failures();
 }
 
+rt::task<result<void>> stream_thread::resume_after_slow_step() {
+  if (!session_->is_safe(with_.home.now())) co_await session_->refresh();
+  co_return co_await sender_->renew_expiring_transaction(aborting_.get_token());
+}
+
 rt::task<result<bool>> stream_thread::process() {
   const std::vector<task_slot*> slots = tasks_.in_state(task_state::running);
   rt::time_point now = with_.home.now();
@@ -353,7 +366,9 @@ rt::task<result<bool>> stream_thread::process() {
     idle_turns = records > 0 ? 0 : idle_turns + 1;
     if (task.failure()) break;
     if (sender_->is_blocked()) {
-      if (const result<void> sent = co_await sender_->catch_up(); !sent) {
+      result<void> sent = co_await resume_after_slow_step();
+      if (sent) sent = co_await sender_->catch_up();
+      if (!sent) {
         MOLDAU_CO_TRY(co_await recover(sent.error()));
         co_return false;
       }

@@ -16,14 +16,15 @@
 #include "moldau/client/admin.hpp"
 #include "moldau/client/consumer.hpp"
 #include "streams/runtime/group/assignor.hpp"
+#include "streams/runtime/live/sender.hpp"
+#include "streams/runtime/live/task_set.hpp"
 #include "streams/runtime/restore/restorer.hpp"
 #include "streams/runtime/restore/standby_set.hpp"
+#include "streams/runtime/services/thread_services.hpp"
 #include "streams/runtime/thread/pattern_watcher.hpp"
-#include "streams/runtime/thread/sender.hpp"
 #include "streams/runtime/thread/session_guard.hpp"
 #include "streams/runtime/thread/task_opener.hpp"
-#include "streams/runtime/thread/task_set.hpp"
-#include "streams/runtime/thread/thread_services.hpp"
+#include "streams/runtime/thread/traffic_watcher.hpp"
 
 namespace moldau::streams {
 
@@ -85,6 +86,8 @@ class stream_thread {
   rt::task<result<void>> start_restored();
   /// Processes buffered records for a while. True if more could be done at once.
   rt::task<result<bool>> process();
+  /// After the program's functions have run, which may have taken minutes. Errors: the sender's.
+  rt::task<result<void>> resume_after_slow_step();
 
   // stream_thread_input.cpp
   rt::task<result<void>> read(bool is_busy);
@@ -98,6 +101,7 @@ class stream_thread {
   /// The wall clock may close windows only as far as the brokers have confirmed that the input was read. Nor is a task
   /// idle while an open transaction hides some of its input. The timer clocks start from those ends too.
   rt::task<void> confirm_ends();
+  [[nodiscard]] bool is_end_check_due();
   /// Before the last commit: the program's next version may have other steps.
   rt::task<result<void>> finish_batches();
   result<void> check_poll_interval();
@@ -144,6 +148,8 @@ class stream_thread {
   std::optional<session_guard> session_;
   std::optional<restorer> restorer_;
   std::optional<pattern_watcher> patterns_;
+  /// Only if the program `follows_live_traffic`.
+  std::optional<traffic_watcher> traffic_;
   std::optional<task_opener> opener_;
   std::optional<standby_set> standbys_;
   rt::gate background_;
@@ -173,6 +179,7 @@ class stream_thread {
   std::set<task_id> unsaved_tasks_;
   rt::time_point next_marker_check_;
   rt::time_point next_end_check_{};
+  rt::time_point next_hurried_end_check_{};
   rt::time_point last_purge_;
   rt::time_point last_upkeep_;
   rt::time_point last_in_group_;

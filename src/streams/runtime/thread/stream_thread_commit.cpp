@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <chrono>
 
-#include "streams/runtime/checks/store_formats.hpp"
+#include "streams/runtime/commit/store_formats.hpp"
 #include "streams/runtime/task/failures.hpp"
 #include "streams/runtime/thread/stream_thread.hpp"
 
@@ -59,6 +59,7 @@ bool stream_thread::is_commit_due() {
   if (!session_->is_safe(now)) return false;
   bool is_due = now - last_commit_ >= std::chrono::milliseconds(with_.options.commit_interval_ms) ||
                 tasks_.uncommitted_bytes() > with_.caches->uncommitted_bytes_max();
+  is_due |= sender_->is_transaction_large();
   if (!unsaved_tasks_.empty()) {
     is_due |= now - last_commit_ >= saving_commit_interval;
   } else if (with_.is_exactly_once() &&
@@ -148,6 +149,7 @@ void stream_thread::save_stores_if_due() {
 }
 
 rt::task<result<void>> stream_thread::write_and_commit(const std::vector<task_slot*>& slots) {
+  MOLDAU_CO_TRY(co_await resume_after_slow_step());
   // Offsets of a deleted topic must not be committed for a new one of the same name.
   co_await patterns_->check_own_topics();
   if (!with_.is_exactly_once()) {
@@ -281,9 +283,6 @@ rt::task<result<void>> stream_thread::recover(error why) {
   const bool is_left_to_next_owners = with_.is_exactly_once() && is_group_change;
   if ((stopping_.stop_requested() && !is_left_to_next_owners) || !may_succeed)
     co_return std::unexpected(std::move(why));
-  if (with_.is_exactly_once() && is_about_the_transaction(why.code)) {
-    why.message += "; raise transaction.timeout.ms if one record may take longer";
-  }
   with_.warn("tasks resume at their last commit: {}", why.message);
   // It isn't known whose records were discarded.
   for (task_slot* slot : tasks_.all()) {

@@ -5,7 +5,7 @@
 
 #include "streams/runtime/task/failures.hpp"
 #include "streams/runtime/thread/stream_thread.hpp"
-#include "streams/runtime/time/table_loader.hpp"
+#include "streams/runtime/thread/table_loader.hpp"
 
 /// From the consumer to the tasks' queues.
 namespace moldau::streams {
@@ -116,6 +116,7 @@ result<void> stream_thread::enqueue(client::record_batch batch) {
     with_.warn("{}", what);
     if (!is_trimmed && queue.order != nullptr) queue.order->forget_loads();
   }
+  if (batch.size() > 0 && queue.progress != nullptr && queue.progress->writers.empty()) with_.hurry();
   queue.add(std::move(batch));
   return {};
 }
@@ -131,33 +132,52 @@ rt::task<void> stream_thread::find_ends() {
   }
 }
 
+bool stream_thread::is_end_check_due() {
+  const rt::time_point now = with_.home.now();
+  if (now >= next_end_check_) return true;
+  if (!traffic_ || now >= with_.hurried_until || now < next_hurried_end_check_) return false;
+  return std::ranges::any_of(tasks_.in_state(task_state::running), [](const task_slot* slot) {
+    return std::ranges::any_of(slot->task().queues(), [](const auto& each) {
+      return each.second.buffered() == 0 && each.second.progress->writers.empty();
+    });
+  });
+}
+
 rt::task<void> stream_thread::confirm_ends() {
   constexpr std::chrono::seconds interval{1};
-  if (!with_.plan.parts().watermark_idle_ms || with_.home.now() < next_end_check_) co_return;
+  constexpr std::chrono::milliseconds hurried_interval{50};
+  if (!with_.plan.parts().watermark_idle_ms) co_return;
+  if (traffic_) traffic_->check();
+  if (!is_end_check_due()) co_return;
+  const rt::time_point start = with_.home.now();
   const std::int64_t wall_ms = with_.home.wall_ms();
   std::map<topic_partition, client::offset_spec> asked;
+  std::map<topic_partition, std::optional<partition_end>> answers;
   for (const task_slot* slot : tasks_.in_state(task_state::running)) {
     for (const auto& [partition, queue] : slot->task().queues()) {
-      if (slot->task().needs_end(queue)) asked[partition] = client::offset_spec::latest();
+      if (!slot->task().needs_end(queue)) continue;
+      asked[partition] = client::offset_spec::latest();
+      answers[partition] = std::nullopt;
     }
   }
   if (asked.empty()) co_return;
   // The consumer's own end lies before the first open transaction.
   const auto ends =
       co_await admin_->list_offsets(std::move(asked), client::isolation::read_uncommitted).within(interval);
-  next_end_check_ = with_.home.now() + interval;
-  std::map<topic_partition, partition_end> answers;
+  const rt::time_point deadline = with_.home.now() + interval;
   if (ends) {
     for (const auto& each : *ends) {
-      if (!each.second || with_.home.now() >= next_end_check_) continue;
+      if (!each.second || with_.home.now() >= deadline) continue;
       const auto position = co_await consumer_->position(each.first).within(interval);
       if (!position) continue;
       const offset end = each.second->offset;
       answers[each.first] = {.end = end, .lag = std::max<std::int64_t>(end.value() - position->value(), 0)};
     }
   }
-  // A broker that doesn't answer must not take half of the thread's time.
-  next_end_check_ = with_.home.now() + (ends ? interval : 5 * interval);
+  // Neither a broker that doesn't answer nor a distant one may take much of the thread's time.
+  const rt::time_point now = with_.home.now();
+  next_end_check_ = now + (ends ? interval : 5 * interval);
+  next_hurried_end_check_ = now + std::max<rt::duration>(hurried_interval, 10 * (now - start));
   for (const task_slot* slot : tasks_.in_state(task_state::running)) slot->task().note_ends(answers, wall_ms);
 }
 

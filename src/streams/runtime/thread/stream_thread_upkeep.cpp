@@ -63,8 +63,7 @@ void warn_of_join_misses(const thread_services& with) {
     if (!with.held->placements().is_new_warning((has_many ? "misses of " : "first misses of ") + node)) continue;
     with.warn(
         "{} found no row in its table for {} of {} records. If that is unexpected, compare the keys of "
-        "both sides. A record also misses rows with later timestamps, unless the table is loaded first, by load_first "
-        "or by edition 2027",
+        "both sides. A record also misses rows with later timestamps, unless the table is loaded first",
         node, counts.misses, counts.lookups);
   }
 }

@@ -5,11 +5,11 @@
 #include <algorithm>
 #include <set>
 
-#include "streams/runtime/checks/store_formats.hpp"
+#include "streams/runtime/checks/abandoned_topics.hpp"
+#include "streams/runtime/commit/offset_metadata.hpp"
+#include "streams/runtime/commit/store_formats.hpp"
 #include "streams/runtime/task/failures.hpp"
-#include "streams/runtime/topics/abandoned_topics.hpp"
 #include "streams/runtime/topics/internal_topics.hpp"
-#include "streams/runtime/topics/offset_metadata.hpp"
 #include "streams/state/replaced_rows.hpp"
 #include "streams/topology/table_loads.hpp"
 

@@ -11,11 +11,11 @@
 #include "moldau/client/admin.hpp"
 #include "moldau/client/consumer.hpp"
 #include "streams/runtime/group/assignor.hpp"
+#include "streams/runtime/live/sender.hpp"
+#include "streams/runtime/live/task_set.hpp"
 #include "streams/runtime/restore/changelog_facts.hpp"
 #include "streams/runtime/restore/restorer.hpp"
 #include "streams/runtime/thread/pattern_watcher.hpp"
-#include "streams/runtime/thread/sender.hpp"
-#include "streams/runtime/thread/task_set.hpp"
 
 namespace moldau::streams {
 

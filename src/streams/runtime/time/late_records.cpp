@@ -11,8 +11,8 @@ namespace {
 constexpr std::chrono::minutes late_warning_interval{1};
 
 constexpr std::string_view mixed_input_remedy =
-    "If another Streams application writes the input, its tasks mix their times in a backlog: give it edition 2027, "
-    "and call repartition() directly before its to(), with as many partitions as that topic has, unless the topic "
+    "If another Streams application writes the input, its tasks mix their times in a backlog: "
+    "call repartition() directly before its to(), with as many partitions as that topic has, unless the topic "
     "is joined as a table";
 
 std::string describe_cause(const newest_record& cause) {
@@ -37,7 +37,7 @@ std::string describe_late_records(late_kind kind, const std::string& number, std
           "dropped {} as late, because its input is out of order. {}Give the step a grace period or a history that "
           "covers the disorder, or keep such records with send_late_records_to. If all records are dropped, one may "
           "have had a timestamp from the future: `moldau group reset` with --stream-time undoes that. {}",
-          number, has_watermarks ? "" : "If the key changes before this step, call use_watermarks(). ",
+          number, has_watermarks ? "" : "If the key changes before this step, turn on watermarks. ",
           mixed_input_remedy);
     case late_kind::out_of_order:
       return fmt::format(
@@ -58,7 +58,7 @@ std::string describe_late_records(late_kind kind, const std::string& number, std
           "than the record. That is harmless if the table was only filled after the records were written. {}Otherwise "
           "join a table that is neither global nor computed from other tables, and give its topic a "
           "min.compaction.lag.ms that is longer than the stream's backlog",
-          number, lateness_ms, has_watermarks ? "" : "Call use_watermarks() to get the rows of the records' times. ");
+          number, lateness_ms, has_watermarks ? "" : "Turn on watermarks to get the rows of the records' times. ");
     case late_kind::late_row:
       return fmt::format(
           "got {} too late for a join: a record of the same key, up to {} ms apart, was joined without that change. "

@@ -67,6 +67,7 @@ watermark operator_watermarks::behind_processor(node_watermark& node, std::int64
   out.reached_ms = node.forwarded_ms;
   if (is_active) {
     out.hold_at(node.forwarded_ms);
+    if (node.keeps_times) out.live_limit_ms = node.in.live_limit_ms;
   } else if (parts_.wall_clock_delay_ms) {
     const std::int64_t closed_ms = add_saturated(now_ms, -*parts_.wall_clock_delay_ms);
     out.reached_ms = std::max(out.reached_ms, std::min(node.in.time_ms(), closed_ms));
@@ -82,9 +83,11 @@ bool operator_watermarks::update(std::int64_t now_ms, std::int64_t idle_before_m
     if (node->spec->kind != node_kind::source) node->in = {};
     for (const node_watermark* input : node->inputs) node->in.add_input(input->out);
     if (node->table != nullptr) {
-      node->in.add_input({.limit_ms = node->table->out.limit_ms, .is_idle = node->table->out.is_idle});
+      watermark table = node->table->out;
+      table.reached_ms = -1;
+      node->in.add_input(table);
     }
-    node->input_limit_ms = node->is_linear ? watermark::unlimited_ms : node->in.limit_ms;
+    node->input_limit_ms = node->is_linear ? watermark::unlimited_ms : node->in.effective_limit_ms();
     const bool sets_times = node->spec->is_user_processor && parts_.watermark_idle_ms;
     watermark out = sets_times ? behind_processor(*node, now_ms, idle_before_ms) : node->in;
     out.delay_by(node->spec->result_delay_ms);
@@ -126,7 +129,7 @@ void operator_watermarks::update_stores() {
       if (node->buffered_from_ms != nullptr)
         store.limit_ms = std::min(store.limit_ms, node->buffered_from_ms->value_or(store.limit_ms));
       // The writes of one node must not expire the rows that another still needs.
-      if (store.nodes.size() > 1) store.limit_ms = std::min(store.limit_ms, node->in.limit_ms);
+      if (store.nodes.size() > 1) store.limit_ms = std::min(store.limit_ms, node->in.effective_limit_ms());
     }
   }
 }

@@ -41,6 +41,8 @@ struct node_watermark {
   std::int64_t forwarded_ms = -1;
   bool has_forwarded = true;
   std::int64_t active_at_ms = 0;
+  /// It has no timer, and has only forwarded records with the timestamp of their input record.
+  bool keeps_times = true;
   /// Of its timers in the stream's time.
   std::int64_t next_timer_ms = watermark::unlimited_ms;
 
@@ -67,7 +69,7 @@ struct node_watermark {
 
 /// Gives each node of a task the least of its inputs' watermarks, and each store the least of its nodes'.
 ///
-/// Without `use_watermarks`, the sources set no limit, and only the holds have an effect.
+/// Without watermarks, the sources set no limit, and only the holds have an effect.
 class operator_watermarks {
  public:
   /// `parts` must outlive this object.

@@ -11,14 +11,16 @@
 #include <string>
 #include <vector>
 
-#include "streams/runtime/checks/key_check.hpp"
+#include "streams/runtime/checks/abandoned_topics.hpp"
 #include "streams/runtime/checks/lost_table_rows.hpp"
 #include "streams/runtime/checks/new_stores.hpp"
 #include "streams/runtime/checks/partition_check.hpp"
-#include "streams/runtime/checks/store_formats.hpp"
 #include "streams/runtime/checks/stored_keys.hpp"
-#include "streams/runtime/topics/abandoned_topics.hpp"
-#include "streams/runtime/topics/offset_metadata.hpp"
+#include "streams/runtime/commit/offset_metadata.hpp"
+#include "streams/runtime/commit/store_formats.hpp"
+#include "streams/runtime/services/key_check.hpp"
+#include "streams/runtime/task/failures.hpp"
+#include "streams/runtime/topics/stored_layout.hpp"
 
 namespace moldau::streams {
 namespace {
@@ -97,6 +99,14 @@ rt::task<result<void>> create_missing(client::admin& admin, const application_pl
   std::vector<client::new_topic> missing;
   for (const planned_topic& topic : plan.internal_topics) {
     if (!found.contains(topic.name)) missing.push_back(describe_new(topic, options, lifts_future_limit));
+  }
+  if (options.dead_letter_topic == default_dead_letter_topic(options)) {
+    const std::vector<std::string> names{options.dead_letter_topic};
+    MOLDAU_CO_TRY_ASSIGN(const partition_numbers dead_letters, co_await partitions_now(admin, names));
+    // Dead letters have the timestamps of their records, and must outlast those.
+    client::new_topic topic{.name = names.front(), .partitions = 1, .replication_factor = options.replication_factor};
+    topic.configs["retention.ms"] = "-1";
+    if (dead_letters.empty()) missing.push_back(std::move(topic));
   }
   if (missing.empty()) co_return result<void>();
   MOLDAU_CO_TRY_ASSIGN(const auto made, co_await admin.create_topics(std::move(missing)));
@@ -226,7 +236,8 @@ rt::task<void> inspect_outputs(client::admin& admin, application_plan& plan, con
     if (node.kind != node_kind::sink || node.sink.topic.empty()) continue;
     if (!plan.parts().is_internal(node.sink.topic)) outputs.insert(node.sink.topic);
   }
-  if (!options.dead_letter_topic.empty()) outputs.insert(options.dead_letter_topic);
+  if (!options.dead_letter_topic.empty() && options.dead_letter_topic != default_dead_letter_topic(options))
+    outputs.insert(options.dead_letter_topic);
   if (!plan.parts().late_topic.empty()) outputs.insert(plan.parts().late_topic);
   const auto found = co_await partitions_now(admin, std::vector(outputs.begin(), outputs.end()));
   for (const std::string& topic : outputs) {
@@ -255,7 +266,8 @@ void warn_of_older_regroups(const application_plan& plan, const application_opti
   }
 }
 
-/// For a group without commits. A crash during the very first commit looks the same, so this is no refusal.
+/// For a group without commits of the users' topics. A crash during the very first commit looks the same, so this is no
+/// refusal.
 rt::task<void> warn_of_lost_offsets(client::admin& admin, const application_plan& plan,
                                     const application_options& options, partition_numbers existing) {
   std::map<topic_partition, client::offset_spec> changelogs;
@@ -271,12 +283,14 @@ rt::task<void> warn_of_lost_offsets(client::admin& admin, const application_plan
   const auto filled =
       std::ranges::find_if(*ends, [](const auto& each) { return each.second && each.second->offset.value() > 0; });
   if (filled == ends->end()) co_return;
-  options.client.log(client::log_severity::warn,
-                     fmt::format("the application has state in {}, but no committed offsets: they may have expired "
-                                 "(offsets.retention.minutes) or been deleted. It starts where auto.offset.reset says, "
-                                 "so its stores may count records twice or miss some. To start over, stop all "
-                                 "instances and run `moldau streams reset {} --execute`",
-                                 filled->first.topic, plan.application_id));
+  options.client.log(
+      client::log_severity::warn,
+      fmt::format(
+          "the application has state in {}, but no committed offsets: they may have expired "
+          "(offsets.retention.minutes), or been deleted with the input topics. It starts where auto.offset.reset says, "
+          "so its stores may count records twice or miss some. To start over, stop all "
+          "instances and run `moldau streams reset {} --execute`",
+          filled->first.topic, plan.application_id));
 }
 
 /// Each task checks its own commit too. But by then a task without any commit may have written rows in the new format.
@@ -305,7 +319,8 @@ rt::task<result<void>> check_committed_formats(client::admin& admin, application
     if (!groups || !groups->at(id) || groups->at(id)->members.empty()) co_return batches;
   }
   MOLDAU_CO_TRY_ASSIGN(const partition_numbers found, co_await partitions_now(admin, internal_names(plan)));
-  if (commits->empty()) co_await warn_of_lost_offsets(admin, plan, options, found);
+  const auto is_internal = [&](const auto& each) { return found.contains(each.first.topic); };
+  if (std::ranges::all_of(*commits, is_internal)) co_await warn_of_lost_offsets(admin, plan, options, found);
   std::set<std::string> existing;
   for (const auto& [topic, partitions] : found) existing.insert(topic);
   co_return check_new_stores(plan, options, *commits, existing);
@@ -358,6 +373,7 @@ rt::task<result<application_plan>> prepare_topics(client::admin& admin, std::sha
                                                   client::partitioner partitioner) {
   MOLDAU_CO_TRY(check_dead_letters_are_not_matched(of->parts(), options));
   MOLDAU_CO_TRY_ASSIGN(const partition_numbers sources, co_await source_partitions(admin, of->parts()));
+  MOLDAU_CO_TRY_ASSIGN(of, co_await adopt_stored_layout(admin, of, options.application_id, sources));
   MOLDAU_CO_TRY_ASSIGN(const application_plan first, plan_application(of, options.application_id, sources));
   MOLDAU_CO_TRY_ASSIGN(const partition_numbers existing, co_await partitions_now(admin, internal_names(first)));
   MOLDAU_CO_TRY_ASSIGN(application_plan plan,

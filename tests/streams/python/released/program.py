@@ -24,13 +24,13 @@ def user_key(name):
     return json.dumps({"name": name, "area": 1.0})
 
 
-def build(counts_amounts=False):
+def build(counts_amounts=False, grace=None):
     flow = ms.Builder()
     visits = flow.stream("visits", key=ms.JSON)
     visits.group_by_key().count("as-written")
     visits.group_by(lambda key, _: key, key=ms.JSON).count("rewritten")
     visits.group_by(lambda key, _: Visitor(key["name"], 1), key=Visitor).count("typed")
-    visits.group_by_key().windowed(ms.tumbling(timedelta(hours=1))).count("windows")
+    visits.group_by_key().windowed(ms.tumbling(timedelta(hours=1), grace=grace)).count("windows")
     amounts = visits.group_by_key()
     _ = amounts.count("amounts") if counts_amounts else amounts.sum(store="amounts")
     visits.join(flow.table("users", "users", key=ms.JSON), lambda _, name: name).to("out", key=ms.JSON)
