@@ -10,6 +10,9 @@ Both read and write JSON, exactly once. docs/internals/benchmarks.md describes t
     views.delay_p99                   ms from a record's acknowledgement to its committed result  ≤ 300
     views.step                        processor ms for 1,000 records ÷ with a tenth of the state  ≤ 2
     views.idle.{memory_mb,cpu_share}  an idle view's process                                      ≤ 100; ≤ 0.01
+    views.chain.delay_p99             as views.delay_p99, to the result of a chain of three       ≤ 300
+    views.chain.idle.{memory_mb,      30 idle views in three chains: the sums of their
+                      cpu_share}      proportional memory and of their shares of a core           ≤ 300; ≤ 0.05
 """
 
 import contextlib
@@ -100,6 +103,18 @@ class Workloads:
         finally:
             self.sql(f"DROP MATERIALIZED VIEW {name}")
 
+    @contextlib.contextmanager
+    def chain(self, topic: str, prefix: str, length: int) -> Iterator[str]:
+        """Counts the topic's ids, and passes the counts on from view to view. Gives the last view's name."""
+        names = [f"{prefix}{number}" for number in range(length)]
+        self.sql(f"CREATE MATERIALIZED VIEW {names[0]} AS SELECT id, count(*) AS n FROM {topic} GROUP BY id")
+        try:
+            for below, name in itertools.pairwise(names):
+                self.sql(f"CREATE MATERIALIZED VIEW {name} AS SELECT id, sum(n) AS n FROM {below} GROUP BY id")
+            yield names[-1]
+        finally:
+            self.sql(f"DROP MATERIALIZED VIEW {names[0]} CASCADE")
+
     def wait_for_view(self) -> None:
         def has_caught_up() -> bool:
             view = json.loads(self.sql("SHOW MATERIALIZED VIEWS"))
@@ -154,13 +169,13 @@ class Workloads:
             self.check_result(who, load, f"{prefix}result")
         return {row: sum(len(self.read_input(name)) for name in load.inputs) / cpu_seconds}
 
-    def delay(self, seconds: int, _: str) -> dict[str, float]:
+    def delay(self, row: str, length: int, seconds: int, _: str) -> dict[str, float]:
         with self.topics("input") as prefix:
             self.produce(f"{prefix}input", [b'\t{"id":0}\n'])
-            with self.view(f"{prefix}result", f"SELECT id, count(*) AS n FROM {prefix}input GROUP BY id"):
+            with self.chain(f"{prefix}input", f"{prefix}result", length) as last:
                 done = machine.run_json(install.PYTHON, PEER_SOURCES / "delay.py", self.broker.bootstrap, f"{prefix}input",
-                                        f"{prefix}result", 200 * seconds)
-        return {"views.delay_p99": done["p99_ms"]}
+                                        last, 200 * seconds)
+        return {row: done["p99_ms"]}
 
     def step(self, who: str) -> dict[str, float]:
         keys = self.groups // 10 if who == SMALL_STATE else self.groups
@@ -192,6 +207,20 @@ class Workloads:
                 return {"views.idle.memory_mb": int(resident_kb) / 1024,
                         "views.idle.cpu_share": (machine.cpu_seconds(pid) - before) / seconds}
 
+    def idle_chains(self, seconds: int, _: str) -> dict[str, float]:
+        with self.topics("input") as prefix, contextlib.ExitStack() as chains:
+            self.produce(f"{prefix}input", [b'\t{"id":%d}\n' % key for key in range(100)])
+            for letter in "abc":
+                chains.enter_context(self.chain(f"{prefix}input", f"{prefix}{letter}", 10))
+            pids = child_processes(self.worker.process.pid)
+            before = sum(map(machine.cpu_seconds, pids))
+            time.sleep(seconds)
+            # The processes share the pages of their libraries.
+            shares_kb = [int(size) for pid in pids for size in re.findall(
+                r"^Pss:\s*(\d+)", Path(f"/proc/{pid}/smaps_rollup").read_text(), re.MULTILINE)]
+            return {"views.chain.idle.memory_mb": sum(shares_kb) / 1024,
+                    "views.chain.idle.cpu_share": (sum(map(machine.cpu_seconds, pids)) - before) / seconds}
+
 
 def wait_until_idle(pid: int) -> None:
     """A view cleans up after its first result."""
@@ -221,7 +250,10 @@ def measure(bench: Figures, records: int) -> None:
             with bench.attempt(row):
                 bench.measure([OURS, *peers], functools.partial(work.rate, row, loads[row]), warm=peers, settle=[row])
         for rows, contenders, run_pass in (
-                (["views.delay_p99"], [OURS], functools.partial(work.delay, seconds)),
+                (["views.delay_p99"], [OURS], functools.partial(work.delay, "views.delay_p99", 1, seconds)),
+                (["views.chain.delay_p99"], [OURS], functools.partial(work.delay, "views.chain.delay_p99", 3, seconds)),
+                (["views.chain.idle.memory_mb", "views.chain.idle.cpu_share"], [OURS],
+                 functools.partial(work.idle_chains, seconds)),
                 (["views.step"], [OURS, SMALL_STATE], work.step),
                 (["views.idle.memory_mb", "views.idle.cpu_share"], [OURS], functools.partial(work.idle, seconds))):
             if bench.wanted(*rows):

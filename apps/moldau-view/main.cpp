@@ -112,7 +112,9 @@ result<void> run_request(const json& request, const std::stop_token& stop, const
                             {"read", report.records_read},
                             {"written", report.records_written},
                             {"skipped", report.records_skipped},
-                            {"commits", report.commits}});
+                            {"commits", report.commits},
+                            {"caught_up_ms", report.caught_up_ms},
+                            {"state_bytes", report.state_bytes}});
           },
       .warn = send_warning,
       .describe_stop = [&cause]() -> std::string {

@@ -86,6 +86,18 @@ std::string metrics_text(const metrics_source& from) {
                          task.kind == abi::plugin_kind::source ? "source" : "sink", (*task.counts.*one.what).load());
     }
   }
+  const auto add_views = [&](std::string_view name, std::string_view type, std::string_view help, const auto& read) {
+    begin(name, type, help);
+    for (const herder::running_task& task : tasks) {
+      if (task.counts->view_caught_up_ms == 0) continue;
+      out += fmt::format("moldau_connect_{}{{connector=\"{}\"}} {}\n", name, metric_label(task.id.connector),
+                         read(*task.counts));
+    }
+  };
+  add_views("view_caught_up_timestamp_seconds", "gauge", "A view has all records from before this time",
+            [](const task_counts& of) { return static_cast<double>(of.view_caught_up_ms) / 1000; });
+  add_views("view_state_bytes", "gauge", "The size of a view's state on the worker's disk",
+            [](const task_counts& of) { return of.view_state_bytes.load(); });
   return out;
 }
 

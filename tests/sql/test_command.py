@@ -235,6 +235,27 @@ class Command(SqlTest):
         self.send("captured", ['{"id": 4}'])
         self.assertIn("needs a key", self.refusal("SELECT id FROM latest('captured')"))
 
+    def test_postgresqls_common_functions_work(self):
+        self.send("stamped", ['{"at": "2027-03-04T15:07:09.25Z", "doc": {"a": [1, "x"], "b/c": null}}'])
+        for expression, expected in [
+            ("""to_char("at", 'YYYY-MM-DD"T"HH24:MI:SS.MS, Dy FMDD FMMonth, HH12 AM%')""",
+             "2027-03-04T15:07:09.250, Thu 4 March, 03 PM%"),
+            ("""date_bin('15 minutes', "at", '2001-01-01 00:02:30')""", "2027-03-04T15:02:30Z"),
+            ("date_bin(INTERVAL 2 DAY, TIMESTAMP '1999-12-30 12:00', TIMESTAMP '2000-01-02')", "1999-12-29T00:00:00"),
+            ("jsonb_typeof(jsonb_extract_path(_value, 'doc', 'a', '0'))", "number"),
+            ("jsonb_typeof(jsonb_extract_path(_value, 'doc', 'b/c'))", "null"),
+            ("jsonb_extract_path_text(_value, 'doc', 'a', '1')", "x"),
+            ("jsonb_array_length(jsonb_extract_path(_value, 'doc', 'a'))", 2),
+            ("[jsonb_exists(_value, 'doc'), jsonb_exists(_value, 'a')]", [True, False]),
+            ("jsonb_build_object('n', 1, 'all', jsonb_build_array(to_jsonb('x'), 2))", {"n": 1, "all": ["x", 2]}),
+            ("""jsonb_array_elements_text('["only"]')""", "only"),
+        ]:
+            with self.subTest(expression):
+                self.assertEqual(self.rows(f"SELECT {expression} FROM stamped"), [(expected,)])
+        self.assertIn("strftime", self.refusal("SELECT to_char(now(), 'Q TZ')"))
+        self.assertIn("time_bucket", self.refusal("SELECT date_bin('1 month', now(), '2000-01-01')"))
+        self.assertEqual(self.rows("CREATE MACRO to_char(x, y) AS x + y; SELECT to_char(1, 2)"), [(3,)])
+
     def test_events_without_their_null_fields_are_no_migrations(self):
         rows = [{"id": i, "iban" if i % 2 else "card": f"v{i}", "total": 1} for i in range(5)]
         self.send("sparse_rows", [change("c", str(row["id"]), row) for row in rows])

@@ -327,7 +327,7 @@ class FallbackTypes(SqlTest):
         for name in ("before.price", "after.price", "before", "op"):
             self.assertIn("_value->>'$.before.price'", self.refusal(f"SELECT {name} FROM changes"))
         self.assertEqual(
-            self.rows("SELECT _value->>'$.before.price', price, _operation FROM changes"), [("1", 2, "update")]
+            self.rows("SELECT _value->>'$.before.price', price, _operation FROM topic('changes')"), [("1", 2, "update")]
         )
         self.assertNotIn("change event", self.refusal("SELECT op FROM events"))
 

@@ -128,7 +128,7 @@ class Histories(SqlTest):
         old, new = event(), event({"name": "size", "type": "long", "default": 5})
         self.send("table", [{"key": "1", "value": old + b"\2\x0amysql\2c"},
                             {"key": "2", "value": new + b"\4\6\x0amysql\2c"}])
-        self.assertEqual(self.rows('SELECT id, size FROM "table"'), [(1, None), (2, 3)])
+        self.assertEqual(self.rows("SELECT id, size FROM topic('table')"), [(1, None), (2, 3)])
         self.assertEqual(self.rows("SELECT id FROM latest('table')"), [(1,), (2,)])
         self.assertIn('"size" is null for the rows', self.sql("SELECT size FROM latest('table')")[1])
 

@@ -212,7 +212,11 @@ class Queries(SqlTest):
         # Apache Kafka comes without a remote store.
         if is_tiered and KIND != "kafka":
             self.move_to_tier(topic)
-        out, err = self.sql("--output", "json", stdin="".join(f"{query}; SELECT 0 AS done;\n" for query in queries))
+        script = "".join(f"{query}; SELECT 0 AS done;\n" for query in queries)
+        if isinstance(encoding, row_formats.ChangeEvents):
+            # The reference's table has all events.
+            script = re.sub(rf"(?<!'){topic}\b(?!')", f"topic('{topic}')", script).replace("DESCRIBE ", "DESCRIBE FROM ")
+        out, err = self.sql("--output", "json", stdin=script)
         # Some formats have their prices as text, and every query is sorted.
         if encoding.columns["price"] == "VARCHAR":
             err = re.sub('moldau: "price" is text.*\n.*\n', "", err)

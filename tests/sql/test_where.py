@@ -47,7 +47,7 @@ class Where(SqlTest):
             for condition in ("price * 3 > 1.005 AND (PAID OR place.zip < 4) OR tags[2] LIKE '%e%' OR id IS NULL",
                               "_key < 'k3' AND _headers['round'] = '1' OR second(_timestamp) = 7 OR _value IS NULL"):
                 with self.subTest(topic=topic, condition=condition):
-                    expected = [offset for offset, in self.rows(f"SELECT _offset FROM {topic} WHERE {condition}")]
+                    expected = [offset for offset, in self.rows(f"SELECT _offset FROM topic('{topic}') WHERE {condition}")]
                     self.assertTrue(0 < len(expected) < 80)
                     self.assertEqual(self.offsets(topic, condition), expected)
 

@@ -6,10 +6,12 @@
 #include <deque>
 #include <set>
 #include <stdexcept>
+#include <utility>
 
 #include "core/values/json.hpp"
 #include "memory_topics.hpp"
 #include "sql/views/dataflow.hpp"
+#include "sql/views/state_transfer.hpp"
 
 namespace moldau::views::test {
 
@@ -31,6 +33,33 @@ class checked_view {
 
   /// As after a restart, only the plan's text and the state remain.
   void reopen() { flow_.emplace(dataflow::open(read_plan(write_plan(planned)).value(), *stored, limits_).value()); }
+
+  /// Gives the column `d` one more digit, and goes on from the state. Returns false if the plan can't.
+  bool widen() {
+    const auto name_columns = [&](const plan& of) {
+      named_plan out{of, {}};
+      for (const view_input& input : of.inputs) {
+        out.input_columns.emplace_back();
+        for (const std::size_t index : input.columns) out.input_columns.back().push_back(topics_.columns[index].name);
+      }
+      return out;
+    };
+    ++topics_.columns[3].scale;
+    plan wider = plan_view(topics_, query_, planned.time_zone).value();
+    const auto transfer = plan_transfer(name_columns(planned), name_columns(wider), true);
+    if (!transfer || planned.key == key_kind::none) return false;
+    const plan earlier = std::exchange(planned, std::move(wider));
+    const auto earlier_state = std::exchange(stored, std::make_unique<memory_state>());
+    reopen();
+    published_.clear();
+    const auto write = [&](std::vector<result_change> written) -> result<void> {
+      changes = std::move(written);
+      publish();
+      return {};
+    };
+    flow_->import_state(earlier, *earlier_state, *transfer, clock_us_, write).value();
+    return true;
+  }
 
   /// The records count as read only if the step succeeds.
   result<void> step(const std::vector<memory_record>& records, std::int64_t clock_us = start_us) {
@@ -54,17 +83,7 @@ class checked_view {
     MOLDAU_TRY_ASSIGN(changes, flow_->step(inputs, clock_us));
     topics_.records.insert(topics_.records.end(), records.begin(), records.end());
     clock_us_ = clock_us;
-    std::set<std::string> changed;
-    for (const result_change& change : changes) {
-      if (change.key.empty() != (planned.key == key_kind::none)) throw std::logic_error("a key is missing or too many");
-      const std::string key = change.key.empty() ? std::to_string(published_.size()) : change.key;
-      if (!changed.insert(key).second) throw std::logic_error("one step changes this key twice: " + key);
-      if (change.value) {
-        published_[key] = *change.value;
-      } else if (published_.erase(key) == 0) {
-        throw std::logic_error("a tombstone has no row: " + key);
-      }
-    }
+    publish();
     return {};
   }
 
@@ -102,6 +121,20 @@ class checked_view {
   std::vector<result_change> changes;
 
  private:
+  void publish() {
+    std::set<std::string> changed;
+    for (const result_change& change : changes) {
+      if (change.key.empty() != (planned.key == key_kind::none)) throw std::logic_error("a key is missing or too many");
+      const std::string key = change.key.empty() ? std::to_string(published_.size()) : change.key;
+      if (!changed.insert(key).second) throw std::logic_error("one step changes this key twice: " + key);
+      if (change.value) {
+        published_[key] = *change.value;
+      } else if (published_.erase(key) == 0) {
+        throw std::logic_error("a tombstone has no row: " + key);
+      }
+    }
+  }
+
   struct json_sink final : sql::result_sink {
     bool wants_text() const override { return false; }
     result<void> begin(const std::vector<std::string>& columns) override {

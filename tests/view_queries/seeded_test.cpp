@@ -53,6 +53,27 @@ TEST(SeededViews, EqualTheirQueryAfterEveryStep) {
   }
 }
 
+TEST(SeededViews, EqualTheirQueryAfterTheirStateGetsWiderTypes) {
+  const std::uint64_t first = read_setting("MOLDAU_VIEW_FIRST_SEED", 0);
+  std::uint64_t widened = 0;
+  for (std::uint64_t seed = first; seed < first + read_setting("MOLDAU_VIEW_QUERIES", 60) / 4 + 6; ++seed) {
+    random_views random(seed);
+    const std::string query = random.make_query();
+    SCOPED_TRACE(fmt::format("seed {}: {}", seed, query));
+    checked_view view(query);
+    std::int64_t clock_us = start_us + 10 * 60 * minute_us;
+    for (int step = 0; step < 10; ++step) {
+      if (step == 6 && !view.widen()) break;
+      clock_us += static_cast<std::int64_t>(random.below(4)) * 10 * minute_us;
+      view.step(random.make_records(clock_us), clock_us).value();
+      if (step < 9) continue;
+      EXPECT_EQ(view.rows(), view.expected_rows());
+      ++widened;
+    }
+  }
+  EXPECT_GT(widened, 2U);
+}
+
 TEST(SeededViews, EqualTheirRankingAfterEveryStep) {
   for (std::uint64_t seed = 0; seed < read_setting("MOLDAU_VIEW_QUERIES", 200) / 8; ++seed)
     EXPECT_EQ(find_difference(seed, std::make_unique<memory_state>(), &random_views::make_ranking_query), std::nullopt)

@@ -28,7 +28,7 @@ class CapturedJoin(ViewTest):
                      "CREATE TABLE orders (id int PRIMARY KEY, customer_id int, total numeric(12,2), day date, "
                      "paid timestamptz); INSERT INTO orders VALUES (0, 0, 1, current_date, now());")
         source = database.connector("postgres", "shop") | {"table.include.list": "public.customers,public.orders"}
-        self.configure("revenue", QUERY.format("latest('shop.public.orders')", "latest('shop.public.customers')"))
+        self.configure("revenue", QUERY.format("shop.public.orders", "latest('shop.public.customers')"))
         self.worker.create("shop", source)
         wait_until("the view has a row", lambda: self.current("revenue"), details=lambda: self.task("revenue"))
         self.worker.create("sink", {
@@ -49,3 +49,41 @@ class CapturedJoin(ViewTest):
         self.assertEqual(types.strip(), "date, numeric, timestamp with time zone")
         database.run("ALTER TABLE orders RENAME total TO amount; UPDATE orders SET amount = amount + 1;")
         self.assertIn("no longer has the column", self.wait_for_state("revenue", "FAILED"))
+
+    def test_a_transaction_enters_whole_across_tables_views_and_restarts(self):
+        random, database = Random(1), Postgres()
+        self.addCleanup(database.remove)
+        database.run("".join(f"CREATE TABLE {name} (id int PRIMARY KEY, balance int); "
+                             f"INSERT INTO {name} SELECT generate_series(0, 4), 0;" for name in ("current", "savings")))
+        self.worker.create("bank", database.connector("postgres", "bank") | {"max.batch.size": "7"})
+        self.addCleanup(self.worker.ask, "DELETE", "/connectors/bank")
+        wait_until("the snapshot is there", lambda: "bank.public.savings" in self.topics() and len(
+            self.receive("bank.public.savings")) == 5, details=lambda: self.task("bank"))
+        total = "SELECT sum(balance) AS total, sum(abs(balance)) AS moved FROM {}"
+        for name in ("current", "savings"):
+            self.create(f"in_{name}", total.format(f"bank.public.{name}"))
+        self.create("direct", total.format("(FROM bank.public.current UNION ALL FROM bank.public.savings)"))
+        self.create("chained", "SELECT max(c.total + s.total) AS total, max(c.moved + s.moved) AS moved "
+                               "FROM in_current c, in_savings s")
+
+        def transfer():
+            amount = random.randrange(1, 100)
+            return (f"BEGIN; UPDATE current SET balance = balance - {amount} WHERE id = {random.randrange(5)};"
+                    f"UPDATE savings SET balance = balance + {amount} WHERE id = {random.randrange(5)}; COMMIT;"
+                    f"SELECT pg_sleep({random.choice([0, 0, 0.02])});")
+
+        for is_killed in (False, True, False):
+            database.run("".join(transfer() for _ in range(200)))
+            if is_killed:
+                configs = {name: self.worker.ask("GET", f"/connectors/{name}/config").json
+                           for name in self.worker.ask("GET", "/connectors").json}
+                self.worker.kill()
+                self.use(self.start_worker())
+                for name, config in configs.items():
+                    self.worker.create(name, config)
+            moved = int(database.run("SELECT 2 * sum(balance) FROM savings;"))
+            for view in ("direct", "chained"):
+                self.expect(view, [(0, moved)])
+        for view in ("direct", "chained"):
+            self.assertEqual({value["total"] for _, value in self.changes(view)}, {0}, view)
+            self.assertGreater(len(self.changes(view)), 3)

@@ -190,7 +190,7 @@ class Inputs(ViewTest):
         self.send("loose", [row(k="a", late="text")])
         self.assertIn("another kind of value", self.wait_for_state("tight", "FAILED"))
 
-    def test_a_rebuild_that_would_lose_records_is_left_to_the_user(self):
+    def test_a_value_that_a_sample_would_miss_widens_the_types_after_retention(self):
         self.send("aging", [row(n=1), row(n=2)])
         query = "SELECT sum(n) AS n FROM aging"
         self.create("aged", query)
@@ -204,12 +204,7 @@ class Inputs(ViewTest):
         # A sample has only the records at both ends.
         self.send("aging", [row(n=0)] * 4100 + [row(n=0.5)] + [row(n=0)] * 4100)
         self.resume("aged")
-        message = self.wait_for_state("aged", "FAILED")
-        self.assertRegex(message, "retention has removed records of 'aging'.*'view.discard.history' = 'true'")
-        self.assertNotRegex(message, "sample-all|skip")
-        self.assertEqual(self.current("aged"), [(3,)])
-        self.create("aged", query, "CREATE OR REPLACE", "WITH ('view.discard.history' = 'true')")
-        self.assertEqual(self.current("aged"), [(2.5,)])
+        self.expect("aged", [(3.5,)])
 
     def test_a_view_without_a_key_goes_on_with_wider_types(self):
         self.send("units", [row(1, id=1, unit="kg")])
@@ -305,12 +300,42 @@ class Inputs(ViewTest):
             FROM steps""")
         self.assertEqual(self.current("in_order"), [(steps, "done", "created", "shipped", 4, 1)])
 
-    def test_a_total_of_change_events_gets_a_hint(self):
-        self.send("captured", [event(1, "c", id=1)])
-        explain = "EXPLAIN CREATE MATERIALIZED VIEW hinted AS "
-        self.assertIn("write latest('captured')", self.sql(explain + "SELECT count(*) FROM captured")[1])
-        for query in ("SELECT count(*) FROM topic('captured')", "SELECT id FROM captured"):
-            self.assertEqual(self.sql(explain + query)[1], "")
+    def test_a_captured_table_is_a_table(self):
+        self.send("captured", [event(1, "r", id=1, n=1), event(2, "c", id=2, n=2), event(1, "u", id=1, n=4), event(2, "d")])
+        self.create("current", "SELECT id, n FROM captured")
+        self.assertEqual(self.changes("current"), [({"id": 1}, {"id": 1, "n": 4})])
+        self.assertEqual(self.rows("SELECT sum(n), (SELECT count(*) FROM topic('captured')) FROM captured"), [(4, 4)])
+        for words in [["SELECT _operation FROM captured"], ["--into", "copy", "FROM captured"],
+                      ["CREATE MATERIALIZED VIEW refused AS SELECT id FROM captured WHERE _operation = 'delete'"]]:
+            self.assertIn("topic('", self.refusal(*words))
+        # A compacted topic has a TRUNCATE with an empty key.
+        self.send("captured", [event(None, "t") | {"key": ""}, event(3, "c", id=3, n=8)])
+        self.expect("current", [(3, 8)])
+        self.assertEqual(self.rows("SELECT id FROM captured"), [(3,)])
+
+    def test_a_view_that_reads_events_by_name_keeps_that_meaning(self):
+        self.send("named", [event(1, "c", id=1, n=1), event(1, "u", id=1, n=2)])
+        query = "SELECT sum(n) AS n, count(_operation) AS events FROM named"
+        self.create("earlier", query.replace("named", "topic('named')"))
+        self.pause("earlier")
+        # The definition as release 0.8 has stored it for the plain name.
+        record = [one for one in self.receive(state_topic("earlier")) if one.key() == b"definition"][-1]
+        stored = json.loads(record.value())
+        stored |= {"query": query, "plan": stored["plan"].replace('"is_plain_name":false', '"is_plain_name":true')}
+        self.send(state_topic("earlier"), [{"key": "definition", "value": json.dumps(stored), "partition": 0,
+                                            "headers": record.headers()}])
+        self.create("earlier", query, "CREATE OR REPLACE")
+        self.resume("earlier")
+        self.send("named", [event(1, "u", id=1, n=0.5)])
+        self.expect("earlier", [(Decimal("3.5"), 3)])
+        self.create("earlier", query, "CREATE OR REPLACE", "WITH ('view.revision' = '1')")
+        self.assertEqual(self.current("earlier"), [(Decimal("3.5"), 3)])
+
+    def test_a_star_goes_on_without_a_dropped_column(self):
+        self.send("slim", [event(1, "c", id=1, old=1, n=1)])
+        self.create("starred", "SELECT * FROM slim")
+        self.send("slim", [event(2, "c", id=2, n=2)])
+        wait_until("the view has the row", lambda: len(self.current("starred")) == 2, details=lambda: self.task("starred"))
 
     def test_a_view_never_shows_half_of_another_views_commit(self):
         self.send("many", [row(id=number) for number in range(20_000)])
@@ -344,3 +369,25 @@ class Inputs(ViewTest):
         self.create("merged_sum", "SELECT sum(n) AS n FROM latest('merged')")
         self.send("merged", [event(5, "c", id=5), event(6, "c", id=6, n=4)])
         self.expect("merged_sum", [(7,)])
+
+    def test_a_view_has_postgresqls_functions(self):
+        self.send("dated", [row(t="2027-03-04T15:07:09Z", tags='["a", "b"]')])
+        self.create("binned", "SELECT to_char(date_bin('1 hour', t, '2000-01-01'), 'DD Mon HH24:MI') AS hour, "
+                              "sum(jsonb_array_length(tags)) AS n, max(jsonb_extract_path_text(tags, '1')) AS tag "
+                              "FROM dated GROUP BY ALL")
+        self.assertEqual(self.current("binned"), [("04 Mar 15:00", 2, "b")])
+
+    def test_an_update_without_its_large_value_keeps_that_value(self):
+        self.send("large", [event(1, "c", id=1, doc="long", n=1)])
+        self.create("documents", "SELECT id, doc, n FROM large")
+        self.send("large", [event(1, "u", id=1, doc="__debezium_unavailable_value", n=2)])
+        self.expect("documents", [(1, "long", 2)])
+        self.send("large", [event(2, "u", id=2, doc="__debezium_unavailable_value", n=2)])
+        self.assertIn("REPLICA IDENTITY FULL", self.wait_for_state("documents", "FAILED"))
+
+    def test_the_clock_stands_in_for_a_missing_time(self):
+        past, future = "2020-01-01T00:00:00Z", "2120-01-01T00:00:00Z"
+        self.send("parcels", [row(id=id, promised=promised, delivered=delivered) for id, (promised, delivered) in enumerate(
+            [(past, None), (future, None), (past, future), (future, past), (None, None)])])
+        self.create("overdue", "SELECT id FROM parcels WHERE coalesce(delivered, now()) > promised")
+        self.assertEqual(self.current("overdue"), [(0,), (2,)])

@@ -83,7 +83,7 @@ class Lifecycle(ViewTest):
     def test_every_route_needs_consent_to_lose_history_and_it_holds_once(self):
         self.send("paid", [row(n=1), row(n=2), row(n=4), row(n=8)])
         query = "SELECT sum(n) AS n FROM paid"
-        doubled, tripled = (query.replace("sum(n)", f"sum(n) * {factor}") for factor in (2, 3))
+        doubled, tripled = (query.replace("sum(n)", f"sum(n * {factor})") for factor in (2, 3))
         self.create("payments", query)
         self.expire("paid", 1)
         self.assertIn(DISCARD, self.refuse("payments", doubled))
@@ -155,7 +155,7 @@ class Lifecycle(ViewTest):
                                       ("unordered", "_timestamp", [row(n=1), row(n=1) | old, row(n=1)])]:
             with self.subTest(name):
                 self.send(f"{name}_in", records)
-                query = f"SELECT count(*) * {{}} AS n FROM {name}_in WHERE {column} > now() - INTERVAL 1 HOUR"
+                query = f"SELECT sum({{}}) AS n FROM {name}_in WHERE {column} > now() - INTERVAL 1 HOUR"
                 self.create(name, query.format(1))
                 self.expire(f"{name}_in", 1)
                 self.assertIn("would lose its history", self.refuse(name, query.format(2)))
@@ -223,7 +223,7 @@ class Lifecycle(ViewTest):
         wait_until("the first record is gone", is_compacted)
         self.replace("stocked", "SELECT sum(n) * 2 AS n FROM latest('stock')")
         self.assertEqual(self.current("stocked"), [(4,)])
-        self.assertIn("compaction may have removed", self.refuse("moves", "SELECT count(*) AS n FROM stock"))
+        self.assertIn("compaction may have removed", self.refuse("moves", "SELECT sum(n) AS n FROM stock"))
 
     def test_a_view_and_its_sink_are_applied_dropped_and_created_in_any_order(self):
         self.send("orders", [row(k="a"), row(k="b")])
@@ -287,7 +287,10 @@ class Lifecycle(ViewTest):
         self.send("keyed", [row('{"k":"a"}', k="a", n=99)])
         self.resume("keyed")
         self.expect("keyed", [("a", 1), ("b", 2)])
+        self.create("reader", "SELECT sum(n) AS n FROM unkeyed")
         self.send("unkeyed", [row(n=99)])
+        self.create("reader", "SELECT sum(n) AS n FROM unkeyed", "CREATE OR REPLACE")
+        self.assertEqual(self.current("reader"), [(3,)])
         wait_until("readers are warned", lambda: "another producer's records" in self.sql("FROM unkeyed")[1])
         message = poll(lambda: self.shown("unkeyed")["message"], bool, 60)
         self.tool(*re.search("'moldau (.*?)'", message)[1].split())

@@ -50,14 +50,15 @@ class Statements(ViewTest):
             "CREATE OR REPLACE MATERIALIZED VIEW totals AS SELECT n, count(*) FROM sales GROUP BY ALL"))
         self.assertEqual(self.task("totals")["state"], "RUNNING")
 
-    def test_a_view_without_a_key_keeps_equal_rows_and_is_not_replaced(self):
+    def test_a_view_without_a_key_keeps_equal_rows(self):
         self.send("lines", [row(level="ERROR"), row(level="INFO"), row(level="ERROR")])
         query = "SELECT level FROM lines WHERE level = 'ERROR'"
         self.create("errors", query)
         self.create("errors", query, "CREATE OR REPLACE")
         self.assertEqual(self.changes("errors"), [(None, {"level": "ERROR"})] * 2)
         self.assertEqual(self.rows("FROM errors"), [("ERROR",)] * 2)
-        self.assertIn("DELETE TOPIC", self.refusal("CREATE OR REPLACE MATERIALIZED VIEW errors AS SELECT level FROM lines"))
+        self.assertIn("DELETE TOPIC", self.refusal(
+            "CREATE OR REPLACE MATERIALIZED VIEW errors AS SELECT DISTINCT level FROM lines"))
 
     def test_other_topics_are_never_written_or_leaked(self):
         self.send("mine", [row(n=1)])

@@ -143,6 +143,7 @@ nav:
       - reference/streams.md
       - reference/streams-behaviour.md
       - reference/streams-python.md
+      - reference/views.md
       - reference/schema-registry.md
       - Connect worker: reference/connect-worker.md
       - Connectors: [CONNECTORS]
@@ -185,4 +186,5 @@ nav:
       - internals/sql.md
       - internals/views.md
       - internals/views-runner.md
+      - internals/views-chains.md
       - internals/kafka-suite.md

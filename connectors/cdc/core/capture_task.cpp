@@ -36,6 +36,7 @@ result<void> capture_task::prepare(capture_options options, const config_definit
   incremental_.emplace(setup(), *writer_);
   stored_offset_ = context.stored_offset(writer_->partition());
   writer_->restore_key_schemas(stored_offset_);
+  if (!stored_offset_.is_null() && !context.is_exactly_once()) restarted_ms_ = wall_time_ns() / 1'000'000;
   return {};
 }
 
@@ -53,7 +54,19 @@ result<std::vector<record>> capture_task::poll() {
   if (const result<void> checked = writer_->empty() ? result<void>() : check_exclusions(); !checked) {
     return classify(checked.error());
   }
+  report_whole_records();
   return writer_->take(*context_);
+}
+
+/// After a restart, the task repeats changes that the topics have. Until it has passed them, some rows are older than
+/// others, so the tables have a state of the database only when the task has nothing left to read.
+void capture_task::report_whole_records() {
+  if (!writer_->empty() || !reader_) last_record_at_ = steady_now();
+  if (writer_->last_commit_ms() > restarted_ms_) restarted_ms_ = 0;
+  if (restarted_ms_ != 0 && is_streaming_ && steady_now() - last_record_at_ < std::chrono::seconds(1)) return;
+  const std::optional<std::size_t> count = writer_->count_whole_records();
+  if (!count || context_->is_preview()) return;
+  static_cast<void>(context_->stored_offset(value::map({{"moldau.whole.records", static_cast<std::int64_t>(*count)}})));
 }
 
 result<void> capture_task::check_exclusions() {

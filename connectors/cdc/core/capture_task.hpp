@@ -42,6 +42,7 @@ class capture_task : public connect::source_task {
   [[nodiscard]] result<void> open_reader();
   [[nodiscard]] result<void> check_exclusions();
   void add_progress();
+  void report_whole_records();
   void run_heartbeat_action();
   [[nodiscard]] std::unexpected<error> classify(const error& why);
 
@@ -63,6 +64,9 @@ class capture_task : public connect::source_task {
   std::optional<error> lost_position_;
   std::int64_t failures_ = 0;
   bool has_waited_ = false;
+  /// The time of the start, while the task may be repeating changes. Otherwise 0.
+  std::int64_t restarted_ms_ = 0;
+  steady_time last_record_at_ = steady_now();
   steady_time checkpoint_at_;
   steady_time heartbeat_at_;
   std::uint64_t heartbeat_failures_ = 0;

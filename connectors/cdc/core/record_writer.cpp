@@ -124,6 +124,7 @@ void record_writer::begin_transaction() {
 
 void record_writer::end_transaction(const change_position& at) {
   if (event_count_ > 0) add_transaction_record(true, at, change_step::complete);
+  last_commit_ms_ = at.commit_time_ms();
   if (has_open_records_) committed_count_ = records_.size();
   is_in_transaction_ = false;
   has_open_records_ = false;

@@ -79,6 +79,12 @@ class record_writer {
   [[nodiscard]] bool is_full() const {
     return records_.size() >= options_.batch_records || input_bytes_ >= input_bytes_max;
   }
+  /// The number of this poll's records up to the last end of a transaction; nothing if it lies inside of one.
+  [[nodiscard]] std::optional<std::size_t> count_whole_records() const {
+    return is_in_transaction_ && has_open_records_ ? committed_count_ : records_.size();
+  }
+  /// When the last finished transaction was committed; 0 before the first.
+  [[nodiscard]] std::int64_t last_commit_ms() const { return last_commit_ms_; }
   /// Ends a poll, and tells the worker where the database's transactions ended.
   [[nodiscard]] std::vector<record> take(const connect::source_context& context);
 
@@ -125,6 +131,7 @@ class record_writer {
   bool has_open_records_ = false;
   /// The number of this poll's records up to the last end of a transaction.
   std::optional<std::size_t> committed_count_;
+  std::int64_t last_commit_ms_ = 0;
   /// Events of the open transaction, in all and by table.
   std::int64_t event_count_ = 0;
   std::map<std::string, std::int64_t> collection_counts_;

@@ -46,6 +46,9 @@ struct task_counts {
   std::atomic<std::int64_t> last_error_ms = 0;
   /// 1 while the task retries or waits.
   std::atomic<std::int64_t> stalled = 0;
+  /// Only of a view: the time up to which it has read all topics below it, and the size of its state.
+  std::atomic<std::int64_t> view_caught_up_ms = 0;
+  std::atomic<std::int64_t> view_state_bytes = 0;
 };
 
 enum class task_state : unsigned char { running, paused, failed };

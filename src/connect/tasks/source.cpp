@@ -144,7 +144,8 @@ source_runner::source_runner(environment in, source_offsets stored)
                [](void* self, const abi::value* partition) {
                  auto& runner = *static_cast<source_runner*>(self);
                  const value& which = value::borrowed(*partition);
-                 if (runner.status_.take_report(which)) return abi::value{};
+                 if (runner.status_.take_report(which) || runner.capture_commits_.take_report(which))
+                   return abi::value{};
                  return (runner.transactions_ ? runner.transactions_->find(which) : runner.stored_.find(which)).share();
                },
            .pause = [](void*, abi::text, std::int32_t) {},
@@ -216,6 +217,7 @@ result<void> source_runner::open() {
 }
 
 result<void> source_runner::start_task() {
+  capture_commits_.reset();
   const auto attempt = [this]() -> result<void> {
     task_ = env_.connector->make_task();
     if (!task_) return fatal("the plug-in couldn't make a task");
@@ -325,6 +327,7 @@ result<void> source_runner::turn() {
   } else if (std::exchange(has_checkpoints_, false)) {
     store_checkpoints();
   }
+  if (!is_poll_cut_) capture_commits_.after_poll(*producer_, !transactions_ || !transactions_->is_open());
   if (!got) {
     if (!got.error().retriable()) return got;
     if (std::exchange(last_poll_error_, got.error().message) != got.error().message) {
@@ -356,6 +359,7 @@ result<void> source_runner::take_record(const abi::record& made, const chained_r
   // What isn't sent by then was never read: its offset isn't stored.
   if (env_.wishes->is_stopping()) is_poll_cut_ = true;
   if (is_poll_cut_) return {};
+  capture_commits_.before_record(*producer_);
   if (!transactions_) return send(made, transformed);
   if (poll_index_ == 0) transactions_->take_requests();
   MOLDAU_TRY(transactions_->add(value::borrowed(made.source_partition), value::borrowed(made.source_offset)));

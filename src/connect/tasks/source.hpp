@@ -16,6 +16,7 @@
 #include "connect/tasks/source_transactions.hpp"
 #include "connect/tasks/topic_notes.hpp"
 #include "connect/tasks/type_header.hpp"
+#include "connect/views/capture_commits.hpp"
 #include "moldau/client/producer.hpp"
 
 namespace moldau::connect {
@@ -159,6 +160,7 @@ class source_runner {
   std::int64_t poll_index_ = 0;
   sent_records sent_;
   std::set<std::string, std::less<>> topics_;
+  capture_commits capture_commits_{env_, status_, topics_, [this] { return has_failed_.load(); }};
   /// What the last poll's records came to; after an error the others are left.
   result<void> poll_result_;
   /// A transient error is logged once, however many polls in a row return it.

@@ -127,6 +127,11 @@ class view_supervisor {
     const std::int64_t skipped = count("skipped", env_.counts->skipped);
     env_.counts->errors += skipped;
     if (!config_.text("errors.deadletterqueue.topic.name").empty()) env_.counts->dead_letters += skipped;
+    // A process that is starting knows neither.
+    if (const std::int64_t caught_up_ms = report.at("caught_up_ms"); caught_up_ms != 0) {
+      env_.counts->view_caught_up_ms = caught_up_ms;
+      env_.counts->view_state_bytes = report.at("state_bytes").get<std::int64_t>();
+    }
     was_owner_ |= report.at("is_owner").get<bool>();
     status_.recovered(stall::brokers);
     // A process that meets the same error again still reports its start. A short load needs no note either.

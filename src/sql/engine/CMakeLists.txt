@@ -13,7 +13,8 @@ add_custom_target(duckdb_library DEPENDS ${folder}/libduckdb.so)
 
 file(GLOB sources CONFIGURE_DEPENDS *.cpp)
 # JSON files get their types from the same code as topics.
-list(APPEND sources ../query/column_buffer.cpp ../query/inference.cpp ../query/numbers.cpp ../query/text_census.cpp)
+list(APPEND sources ../query/column_buffer.cpp ../query/inference.cpp ../query/interval_text.cpp ../query/numbers.cpp
+     ../query/text_census.cpp)
 add_library(sql_engine MODULE EXCLUDE_FROM_ALL ${sources})
 add_dependencies(sql_engine duckdb_library)
 set_target_properties(sql_engine PROPERTIES

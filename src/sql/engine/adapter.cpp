@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "sql/engine/pivots.hpp"
+#include "sql/engine/postgres_macros.hpp"
 #include "sql/engine/result_origins.hpp"
 #include "sql/engine/statements.hpp"
 #include "sql/engine/value_rules.hpp"
@@ -195,6 +196,23 @@ std::string statement_adapter::adapt(const std::string& text, const plan_request
     });
     return kind != tokens.begin() && kind != tokens.end() && is_one_of(*kind, kinds);
   };
+  const auto find_call = [&](std::string_view name) {
+    return std::ranges::find_if(tokens, [&](std::string_view token) { return is_one_of(token, {name}); });
+  };
+  // The session's own macro of such a name takes the place of ours.
+  if (creates({"macro", "function"})) {
+    const auto list = std::ranges::find(tokens, "(");
+    if (list != tokens.end() && own_macros_.insert(fold_case(*(list - 1))).second &&
+        defined_macros_.contains(fold_case(*(list - 1)))) {
+      execute_statement(connection_, "DROP MACRO IF EXISTS temp." + quote_name(*(list - 1)));
+    }
+  }
+  define_postgres_macros(connection_, [&](std::string_view name) {
+    if (find_call(name) == tokens.end() || own_macros_.contains(name)) return false;
+    planner_.require_macros();
+    defined_macros_.emplace(name);
+    return true;
+  });
   if (creates({"view"})) return adapt_parts(text, [&](const std::string& part) { return adapt_view(part); });
   if (creates({"macro", "function"}))
     return adapt_parts(text, [&](const std::string& part) { return adapt_macro(part); });

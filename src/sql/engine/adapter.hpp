@@ -48,6 +48,9 @@ class statement_adapter {
   std::map<std::size_t, int> earlier_scales_;
   /// Whether the statement is a `COPY` to a CSV file.
   bool copies_text_ = false;
+  /// The names of the macros that the session has created, and of those from `define_postgres_macros`.
+  std::set<std::string, std::less<>> own_macros_;
+  std::set<std::string, std::less<>> defined_macros_;
 };
 
 }  // namespace moldau::sql::duck

@@ -7,6 +7,7 @@
 #include <optional>
 #include <vector>
 
+#include "core/values/copy_marks.hpp"
 #include "sql/engine/nesting.hpp"
 #include "sql/engine/statements.hpp"
 #include "sql/engine/vectors.hpp"
@@ -64,6 +65,8 @@ schema to_schema(duckdb_v2_logical_type_handle type) {
     case DUCKDB_V2_LOGICAL_TYPE_ID_TIMESTAMP_TZ:
     case DUCKDB_V2_LOGICAL_TYPE_ID_TIMESTAMP_TZ_NS:
       return schema::string().named("io.debezium.time.ZonedTimestamp");
+    case DUCKDB_V2_LOGICAL_TYPE_ID_INTERVAL:
+      return schema::string().parameter(values::postgres_type_parameter, "interval");
     case DUCKDB_V2_LOGICAL_TYPE_ID_BLOB:
       return schema::bytes();
     case DUCKDB_V2_LOGICAL_TYPE_ID_LIST:

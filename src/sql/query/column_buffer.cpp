@@ -10,18 +10,13 @@
 #include "core/values/json.hpp"
 #include "moldau/connect/utf8.hpp"
 #include "sql/query/inference.hpp"
+#include "sql/query/interval_text.hpp"
 #include "sql/query/numbers.hpp"
 
 namespace moldau::sql {
 namespace {
 
 using connect::value_kind;
-
-struct stored_interval {
-  std::int32_t months = 0;
-  std::int32_t days = 0;
-  std::int64_t microseconds = 0;
-};
 
 /// 0 for types without a fixed size.
 std::size_t size_bytes(type_kind kind) {
@@ -157,6 +152,10 @@ bool column_buffer::append(const connect::schema& schema, const connect::value& 
     case type_kind::bytes:
       return (from.kind() == value_kind::string || from.kind() == value_kind::bytes) &&
              append_bytes(as_text(from.bytes()));
+    case type_kind::interval: {
+      const auto parsed = from.kind() == value_kind::string ? parse_interval(from.text()) : std::nullopt;
+      return parsed && push_fixed(*parsed);
+    }
     case type_kind::list:
       return from.kind() == value_kind::array && append_items(schema, from);
     case type_kind::map:

@@ -5,6 +5,7 @@
 
 #include "core/values/padded_decimals.hpp"
 #include "moldau/connect/config.hpp"
+#include "sql/query/interval_text.hpp"
 #include "sql/query/numbers.hpp"
 
 namespace moldau::sql {
@@ -106,6 +107,8 @@ void type_inference::add_schema(const connect::schema& schema) {
   const values::logical_kind logical = values::logical_type_of(schema).kind;
   if (const auto time = time_kind_of(logical)) {
     widen(*time);
+  } else if (is_interval_text(schema)) {
+    widen(type_kind::interval);
   } else if (logical == values::logical_kind::json) {
     widen(type_kind::json);
   } else if (logical == values::logical_kind::decimal) {
@@ -138,6 +141,8 @@ void type_inference::add_value(const connect::schema& schema, const connect::val
     fits_nanoseconds_ = fits_nanoseconds_ && (!read || read->infinity != 0 || read->count(9));
   } else if (logical.kind == values::logical_kind::decimal) {
     add_number(values::read_decimal(value).value_or(connect::value()));
+  } else if (is_interval_text(schema)) {
+    widen(parse_interval(value.text()) ? type_kind::interval : type_kind::json);
   } else if (value.kind() == value_kind::boolean) {
     widen(type_kind::boolean);
   } else if (value.kind() == value_kind::string || value.kind() == value_kind::bytes) {

@@ -31,6 +31,9 @@ struct record_place {
   }
 };
 
+/// Whether the key stands for null. A compacted topic refuses a record without a key, so a `TRUNCATE` has such a one.
+[[nodiscard]] bool is_null_key(const record_view& record);
+
 /// Finds the row to which a record belongs.
 class row_key_reader {
  public:

@@ -135,6 +135,7 @@ std::unexpected<error> row_decoder::refuse_misfit(const std::string& what) {
 result<void> row_decoder::append(partition_id partition, const record_view& record) {
   const std::size_t rows = size();
   lost_column_ = nullptr;
+  unchanged_columns_.clear();
   auto done = append_row(partition, record);
   if (!done) truncate(rows);
   return done;
@@ -194,7 +195,12 @@ result<void> row_decoder::append_row(partition_id partition, const record_view& 
       const records::cell& own = *next_cell++;
       const records::cell& cell = own.kind == records::cell_kind::missing ? find_renamed_cell(i, row, own) : own;
       if (options_.is_current_table) {
-        MOLDAU_TRY(check_available(cell, to.type()));
+        if (auto available = check_available(cell, to.type()); !available) {
+          if (!options_.notes_unchanged) return available;
+          unchanged_columns_.push_back(i);
+          to.append_null();
+          continue;
+        }
         if (to.type().may_be_backfilled && cell.kind == records::cell_kind::missing)
           backfilled_columns_.insert(to.type().name);
         if (is_from_dropped_column(cell, to.type(), record)) reused_columns_.insert(to.type().name);

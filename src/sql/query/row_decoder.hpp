@@ -23,6 +23,8 @@ struct row_options {
   bool needs_all_fields = false;
   /// Leave out the records that delete their row, and refuse updates that lack a chosen value.
   bool is_current_table = false;
+  /// Instead of refusing such an update, give it null there, and list the column in `unchanged_columns`.
+  bool notes_unchanged = false;
 };
 
 /// Turns records into a batch of rows, and decodes only the chosen columns. It does no I/O but for the registry's.
@@ -49,6 +51,8 @@ class row_decoder {
   [[nodiscard]] const std::set<const column*>& renamed_columns() const { return renamed_columns_; }
   /// A column of the captured table that the last appended row lacks, although the sample's newest row had it.
   [[nodiscard]] const column* lost_column() const { return lost_column_; }
+  /// The places among the chosen columns whose values the last appended row lacks, because an update left them alone.
+  [[nodiscard]] const std::vector<std::size_t>& unchanged_columns() const { return unchanged_columns_; }
 
  private:
   [[nodiscard]] const records::cell& find_renamed_cell(std::size_t buffer, const records::row_view& row,
@@ -73,6 +77,7 @@ class row_decoder {
   std::set<std::string> reused_columns_;
   std::set<const column*> renamed_columns_;
   const column* lost_column_ = nullptr;
+  std::vector<std::size_t> unchanged_columns_;
   bool reads_fields_ = false;
   bool uses_defaults_ = true;
   bool has_misfit_ = false;

@@ -9,6 +9,7 @@
 #include "sql/query/error_text.hpp"
 #include "sql/query/resampling.hpp"
 #include "sql/query/topic_catalog.hpp"
+#include "sql/query/view_table.hpp"
 
 namespace moldau::sql {
 namespace {
@@ -59,11 +60,13 @@ std::unexpected<error> add_remedy(error why, const std::set<std::string>& column
         "\n  name a file's format, as in read_csv('/dev/stdin') or read_json('app.log'); save a spreadsheet as CSV";
   } else if (why.message.starts_with("Catalog Error: Table with name") || why.message.contains(" base table")) {
     why.message += "\n  a statement can only read a topic; --into writes a query's result to one";
+  } else if (const std::string remedy = explain_missing_operation(why.message, columns); !remedy.empty()) {
+    why.message += remedy;
   } else if (names_envelope && columns.contains("_operation")) {
     why.message +=
         "\n  a change event's columns are the row after the change, so write price for after.price, and "
         "_value->>'$.before.price' for before.price"
-        "\n  for op, write _operation, which is 'snapshot', 'insert', 'update' or 'delete'";
+        "\n  for op, write _operation of topic('name'), which is 'snapshot', 'insert', 'update' or 'delete'";
   } else if (why.message.starts_with("Conversion Error: Malformed JSON")) {
     why.message +=
         "\n  a field with mixed types is JSON, and text beside it must be JSON too; cast the field, as in "

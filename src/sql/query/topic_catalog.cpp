@@ -170,7 +170,6 @@ result<std::shared_ptr<const table>> topic_catalog::open(const table_request& re
     add_record_column(extended);
     shown = std::make_shared<topic_layout>(std::move(extended));
   }
-  if (request.view == table_view::latest) warn_of_expired_rows(*context_, *admin_, *layout, topic->ranges);
   topic_table::definition opened{.context = context_,
                                  .layout = shown,
                                  .ranges = topic->ranges,
@@ -178,7 +177,10 @@ result<std::shared_ptr<const table>> topic_catalog::open(const table_request& re
                                  .needs_all_fields = statement_.needs_all_fields};
   if (request.is_plain_name) {
     MOLDAU_TRY_ASSIGN(opened, resolve_view(std::move(opened), *admin_, statement_.has_record_column));
+    MOLDAU_TRY_ASSIGN(opened, resolve_captured_table(std::move(opened), statement_.has_record_column));
   }
+  if (opened.request.view == table_view::latest && (!request.is_plain_name || opened.layout->view_header.empty()))
+    warn_of_expired_rows(*context_, *admin_, *layout, topic->ranges);
   return std::make_shared<topic_table>(std::move(opened));
 }
 

@@ -10,6 +10,7 @@
 #include "core/values/field_path.hpp"
 #include "moldau/connect/utf8.hpp"
 #include "sql/query/inference.hpp"
+#include "sql/query/latest_rules.hpp"
 #include "sql/query/partition_reader.hpp"
 #include "sql/query/table_versions.hpp"
 #include "sql/query/view_table.hpp"
@@ -204,7 +205,7 @@ class sampler {
     for (const header_view& header : record.headers) {
       header_forms_.has_bytes |= header.value && !connect::is_utf8(as_text(*header.value));
     }
-    add_key(record);
+    if (!is_null_key(record)) add_key(record);
     const auto value = value_reader_.read_fields(record);
     const auto& is_bad_sample = context_.options().is_bad_sample;
     if (value && !(is_bad_sample && is_bad_sample(topic_, value->content))) add_value(*value, record.timestamp_ms);

@@ -26,6 +26,7 @@ std::string describe_problem(const view_status& of, const read_options& with) {
 void read_status_record(const record_view& record, view_status& to) {
   to.problem = as_text(record.value.value_or(bytes_view()));
   for (const header_view& header : record.headers) {
+    if (header.key == view_commit_header && header.value) to.commit = as_text(*header.value);
     if (header.key != view_current_header || !header.value) continue;
     to.current_ms = connect::detail::parse<std::int64_t>(as_text(*header.value)).value_or(0);
   }
@@ -61,24 +62,28 @@ result<view_status> read_view_status(read_context& context, client::admin& admin
 
 std::string describe_stopped_input(read_context& context, client::admin& admin, std::span<const std::string> views) {
   std::vector<std::string> names(views.begin(), views.end());
+  // A view is often delayed only because one below it has stopped, so the search goes on.
+  std::string delay;
   for (std::size_t i = 0; i < names.size(); ++i) {
     const view_status status = read_view_status(context, admin, names[i]).value_or(view_status());
-    if (const std::string problem = describe_problem(status, context.options()); !problem.empty())
-      return fmt::format("it depends on the view '{}', which {}", names[i], problem);
+    if (const std::string problem = describe_problem(status, context.options()); !problem.empty()) {
+      delay = fmt::format("it depends on the view '{}', which {}", names[i], problem);
+      if (!status.problem.empty()) break;
+    }
     for (const std::string& input : status.input_views) {
       if (std::ranges::count(names, input) == 0) names.push_back(input);
     }
   }
-  return {};
+  return delay;
 }
 
 void warn_of_stale_view(read_context& context, client::admin& admin, const std::string& topic) {
   // The right to read the view is enough for a query.
   const view_status status = read_view_status(context, admin, topic).value_or(view_status());
   const std::string problem = describe_problem(status, context.options());
-  const std::string cause = !problem.empty()    ? "it " + problem
-                            : status.is_loading ? "it is still reading the records that existed at its creation"
-                                                : describe_stopped_input(context, admin, status.input_views);
+  std::string cause = status.problem.empty() ? describe_stopped_input(context, admin, status.input_views) : "";
+  if (cause.empty() && !problem.empty()) cause = "it " + problem;
+  if (cause.empty() && status.is_loading) cause = "it is still reading the records that existed at its creation";
   if (!cause.empty()) context.warn_once(fmt::format("the view '{}' isn't up to date, because {}", topic, cause));
 }
 

@@ -6,6 +6,7 @@
 #include <string_view>
 #include <vector>
 
+#include "core/values/commit_marks.hpp"
 #include "moldau/client/admin.hpp"
 #include "sql/query/read_context.hpp"
 
@@ -21,10 +22,12 @@ inline constexpr partition_id view_definition_partition{0};
 inline constexpr std::string_view view_loading_header = "moldau.loading";
 /// The definition has one such header for each view that this one reads.
 inline constexpr std::string_view view_input_header = "moldau.input";
-/// The partition whose last record has the view's `problem` as its value. A running view writes one every few seconds.
+/// The partition whose last record has the view's `problem` as its value. A running view writes one every second.
 inline constexpr partition_id view_status_partition{2};
 /// That record's header with `current_ms`, as text.
 inline constexpr std::string_view view_current_header = "moldau.current";
+/// That record's header with the cut of the view's last commit: see `views::cut`.
+inline constexpr std::string_view view_commit_header = values::commit_header;
 /// Readers warn of a view that was last up to date longer ago than this.
 inline constexpr std::int64_t view_delay_max_ms = 30'000;
 
@@ -37,6 +40,8 @@ struct view_status {
   std::string problem = {};
   /// The last time at which the view had read all of its inputs; 0 if it is unknown.
   std::int64_t current_ms = 0;
+  /// The text of `view_commit_header`; empty before the first result.
+  std::string commit = {};
 };
 
 [[nodiscard]] result<view_status> read_view_status(read_context& context, client::admin& admin,

@@ -1,5 +1,9 @@
 #include "sql/query/view_table.hpp"
 
+#include <fmt/format.h>
+
+#include <algorithm>
+
 #include "sql/query/inference.hpp"
 #include "sql/records/view_header.hpp"
 
@@ -34,6 +38,31 @@ result<topic_table::definition> resolve_view(topic_table::definition topic, clie
   if (has_record_column) add_record_column(layout);
   topic.layout = std::make_shared<topic_layout>(std::move(layout));
   return topic;
+}
+
+result<topic_table::definition> resolve_captured_table(topic_table::definition topic, bool has_record_column) {
+  const auto operation =
+      std::ranges::find(topic.layout->sources, column_source::operation) - topic.layout->sources.begin();
+  if (operation == std::ssize(topic.layout->sources)) return topic;
+  if (has_record_column) {
+    return fail(errc::invalid_request,
+                fmt::format("'{0}' is a captured table, so its name gives the current rows; to copy records, write "
+                            "topic('{0}') for all events, or latest('{0}') for the last one of each row",
+                            topic.ranges.front().partition.topic));
+  }
+  topic_layout layout = *topic.layout;
+  layout.sources.erase(layout.sources.begin() + operation);
+  layout.columns.erase(layout.columns.begin() + operation);
+  topic.layout = std::make_shared<topic_layout>(std::move(layout));
+  topic.request.view = table_view::latest;
+  return topic;
+}
+
+std::string explain_missing_operation(std::string_view message, const std::set<std::string>& seen_columns) {
+  const std::string first_line = fold_case(message.substr(0, message.find('\n')));
+  if (!seen_columns.contains("_operation") || !first_line.contains("\"_operation\"")) return {};
+  return "\n  the name of a captured table gives its current rows; write topic('name') for its events, which have "
+         "_operation";
 }
 
 }  // namespace moldau::sql

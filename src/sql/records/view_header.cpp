@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "core/values/copy_marks.hpp"
 #include "core/values/json.hpp"
 #include "sql/records/json_types.hpp"
 
@@ -27,6 +28,8 @@ value describe_view_type(const connect::schema& type) {
   }
   if (type.name() == connect::decimal_name)
     return fmt::format("decimal({},{})", type.parameter("connect.decimal.precision").value_or("38"), type.scale());
+  // The values are SQL's text, and the name "interval" stands for ISO 8601.
+  if (type.parameter(values::postgres_type_parameter) == "interval") return "string:interval";
   const std::string_view name = find_json_type_name(type);
   return name.empty() ? "json" : name;
 }

@@ -1,7 +1,10 @@
 #include "sql/views/dataflow.hpp"
 
+#include <map>
+
 #include "sql/query/names.hpp"
 #include "sql/views/errors.hpp"
+#include "sql/views/operators/import.hpp"
 #include "sql/views/operators/publisher.hpp"
 #include "sql/views/operators/rows.hpp"
 
@@ -94,6 +97,55 @@ struct dataflow::parts {
     }
     return output->publish(context, changes.back());
   }
+
+  /// A step of a transfer, from the node `first` on. `changes` has the rows of the nodes before it.
+  std::vector<result_change> run_importing(const step_context& context, const state_transfer& transfer,
+                                           std::size_t first, std::vector<row_batch> changes) {
+    const row_batch none;
+    for (std::size_t i = first; i < nodes.size(); ++i) {
+      const auto how = transfer.nodes.find(i);
+      const bool is_imported = how != transfer.nodes.end();
+      // The earlier state has the group without a key too.
+      if (is_imported && nodes[i].kind == node_kind::aggregate) continue;
+      std::vector<const row_batch*> inputs;
+      for (const std::size_t input : nodes[i].inputs)
+        inputs.push_back(is_imported && how->second.is_stored[inputs.size()] ? &none : &changes.at(input));
+      operators[i]->step(context, inputs, changes[i]);
+      consolidate(changes[i]);
+    }
+    return output->publish(context, changes.back());
+  }
+
+  void import_node(const step_context& context, const state_transfer& transfer, std::size_t index, state& old_state,
+                   const operator_setup& old_setup, const std::function<void(std::vector<result_change>)>& write) {
+    constexpr std::size_t fed_rows_max = 1024;
+    const operator_setup setup{planned, nodes, index, *engine};
+    const node_transfer& how = transfer.nodes.at(index);
+    const auto emit = [&](row_batch rows) {
+      std::vector<row_batch> changes(nodes.size());
+      consolidate(changes[index] = std::move(rows));
+      write(run_importing(context, transfer, index + 1, std::move(changes)));
+    };
+    std::vector<row_batch> fed(nodes[index].inputs.size());
+    std::map<std::size_t, row_converter> converters;
+    const auto flush = [&] {
+      std::vector<const row_batch*> inputs;
+      for (const row_batch& rows : fed) inputs.push_back(&rows);
+      for (const auto& [input, converter] : converters) fed[input] = converter.convert(std::move(fed[input]));
+      row_batch out;
+      operators[index]->step(context, inputs, out);
+      for (row_batch& rows : fed) rows.clear();
+      emit(std::move(out));
+    };
+    const auto feed = [&](std::size_t input, std::string_view row, std::int64_t weight) {
+      converters.try_emplace(input, *engine, old_setup.input(input).types, setup.input(input).types,
+                             setup.self().key_count);
+      fed[input].add(row, weight);
+      if (fed[input].size() >= fed_rows_max) flush();
+    };
+    operators[index]->import_state({context, setup, old_state, old_setup, how, emit, feed});
+    if (!converters.empty()) flush();
+  }
 };
 
 dataflow::dataflow(std::unique_ptr<parts> made) : parts_(std::move(made)) {}
@@ -123,6 +175,23 @@ result<std::vector<result_change>> dataflow::step(std::span<const input_record> 
     } catch (const error& why) {
       if (why.code == errc::invalid_record || why.code == errc::message_too_large) stored.undo();
       throw;
+    }
+  });
+}
+
+result<void> dataflow::import_state(const plan& earlier, state& earlier_state, const state_transfer& transfer,
+                                    std::int64_t clock_us,
+                                    const std::function<result<void>(std::vector<result_change>)>& write) {
+  const auto write_or_throw = [&](std::vector<result_change> changes) { value_or_throw(write(std::move(changes))); };
+  return catch_errors(errc::corrupt_message, "the view's earlier state is damaged", [&] {
+    step_context context{parts_->stored, parts_->limits, {}, clock_us, true};
+    parts_->stored.put(started_key, "1");
+    write_or_throw(parts_->run_importing(context, transfer, 0, std::vector<row_batch>(parts_->nodes.size())));
+    context.is_first = false;
+    const std::vector<node> old_nodes = read_nodes(earlier.operators);
+    for (const auto& [index, how] : transfer.nodes) {
+      parts_->import_node(context, transfer, index, earlier_state, {earlier, old_nodes, how.source, *parts_->engine},
+                          write_or_throw);
     }
   });
 }

@@ -2,6 +2,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <span>
@@ -40,6 +41,8 @@ struct input_record {
   std::int32_t partition = 0;
   std::int64_t offset = 0;
   std::int64_t timestamp_ms = 0;
+  /// The cells that keep the values of the key's earlier row, in ascending order.
+  std::span<const std::size_t> unchanged = {};
 };
 
 /// A record for the view's topic. Both parts are JSON objects, with the values of `moldau sql --output json`.
@@ -59,6 +62,8 @@ struct dataflow_limits {
   std::uint64_t engine_memory_bytes = std::uint64_t{1} << 30;
 };
 
+struct state_transfer;
+
 /// Runs a plan's operators. It does no I/O, and keeps nothing between steps but in its state. For one thread at a time.
 class dataflow {
  public:
@@ -77,6 +82,12 @@ class dataflow {
   ///
   /// After any other error, the state must be discarded.
   [[nodiscard]] result<std::vector<result_change>> step(std::span<const input_record> records, std::int64_t clock_us);
+
+  /// Takes the place of the first step: fills the empty state from that of an earlier plan, whose clock was `clock_us`.
+  /// `write` gets the result's rows in parts. It may save the state, which is of no use until this call has succeeded.
+  [[nodiscard]] result<void> import_state(const plan& earlier, state& earlier_state, const state_transfer& transfer,
+                                          std::int64_t clock_us,
+                                          const std::function<result<void>(std::vector<result_change>)>& write);
 
   /// The result's columns, with the nearest of Connect's types.
   [[nodiscard]] std::span<const sql::result_column> outputs() const;

@@ -21,7 +21,12 @@ T value_or_throw(result<T> from) {
 template <typename Body>
 [[nodiscard]] auto catch_errors(errc code, std::string_view subject, const Body& body) -> result<decltype(body())> {
   try {
-    return body();
+    if constexpr (std::is_void_v<decltype(body())>) {
+      body();
+      return {};
+    } else {
+      return body();
+    }
   } catch (const error& why) {
     return std::unexpected(why);
   } catch (const std::exception& why) {

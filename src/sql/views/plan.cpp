@@ -40,6 +40,10 @@ std::string explain_query(const std::string& query, std::span<const bound_input>
       value_or_throw(
           engine->fetch_texts(fmt::format("CREATE TABLE {} ({})", input_table_name(i), fmt::join(columns, ", "))));
     }
+    // This defines the macros that the query calls.
+    if (const std::string text = sql::fold_case(query);
+        text.contains("to_char") || text.contains("date_bin") || text.contains("jsonb"))
+      static_cast<void>(engine->rewrite(query));
     explained = engine->fetch_texts("EXPLAIN (SQL) " + query);
     if (!explained) continue;
     // A function that `replace_clock` doesn't know would leave the time of the planning in the plan.

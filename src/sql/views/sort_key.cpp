@@ -83,6 +83,13 @@ void append_sort_key(std::string& to, sort_type type, sql::cell_content value, c
   for (std::size_t i = first; i < to.size(); ++i) to[i] = static_cast<char>(~to[i]);
 }
 
+std::string read_signed_key(std::string_view key, const sort_column& order) {
+  std::string out(key.rbegin(), key.rend() - 1);
+  for (char& byte : out) byte = static_cast<char>(order.is_descending ? ~byte : byte);
+  out.back() = static_cast<char>(out.back() ^ '\x80');
+  return out;
+}
+
 void append_sorted_payload(std::string& key, std::string_view payload) {
   const auto key_bytes = static_cast<std::uint32_t>(key.size());
   key.append(payload).append(reinterpret_cast<const char*>(&key_bytes), sizeof key_bytes);

@@ -18,6 +18,9 @@ enum class sort_type : std::uint8_t { signed_integer, unsigned_integer, floating
 
 void append_sort_key(std::string& to, sort_type type, sql::cell_content value, const sort_column& order = {});
 
+/// The content of a `signed_integer` from its whole sort key. It isn't null.
+[[nodiscard]] std::string read_signed_key(std::string_view key, const sort_column& order = {});
+
 /// Appends the payload to a sort key, so that `sorted_payload` finds it. Payloads order the entries of equal keys.
 void append_sorted_payload(std::string& key, std::string_view payload);
 [[nodiscard]] std::string_view sorted_payload(std::string_view entry);

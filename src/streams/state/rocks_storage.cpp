@@ -12,6 +12,7 @@
 
 #include "streams/state/big_endian.hpp"
 #include "streams/state/cached_rows.hpp"
+#include "streams/state/compact_files.hpp"
 #include "streams/state/exit_hook.hpp"
 #include "streams/state/rocks_expiry.hpp"
 #include "streams/state/rocks_writer.hpp"
@@ -221,6 +222,16 @@ class rocks_storage final : public task_storage {
     return sum;
   }
 
+  result<void> compact() {
+    rocksdb::CompactRangeOptions all;
+    all.bottommost_level_compaction = rocksdb::BottommostLevelCompaction::kForce;
+    rocksdb::Status status = db_->Flush({}, families_);
+    for (rocksdb::ColumnFamilyHandle* each : families_) {
+      if (status.ok()) status = db_->CompactRange(all, each, nullptr, nullptr);
+    }
+    return status.ok() ? result<void>() : std::unexpected(storage_error(status, "the state can't be compacted"));
+  }
+
  private:
   struct open_store {
     open_store(rocksdb::DB& db, rocksdb::ColumnFamilyHandle* family, const std::function<void(error)>& on_failure,
@@ -394,6 +405,11 @@ result<std::unique_ptr<task_storage>> open_rocks_storage(const std::string& path
     return fail(damaged_state, opened.ToString());
   }
   return fail(errc::kafka_storage_error, fmt::format("the state in {} can't be opened: {}", path, opened.ToString()));
+}
+
+result<void> compact_files(task_storage& storage) {
+  auto* const on_disk = dynamic_cast<rocks_storage*>(&storage);
+  return on_disk != nullptr ? on_disk->compact() : result<void>();
 }
 
 std::int64_t read_position_sum(const std::string& path, const rocksdb::Options& options) {

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "admin/cli/io/io_find_files.hpp"
+#include "admin/cli/manifest/manifest_views.hpp"
 #include "admin/manifest/binding.hpp"
 #include "admin/manifest/files.hpp"
 #include "admin/manifest/selection.hpp"
@@ -20,7 +21,16 @@ std::set<std::string> manifest_extensions() {
 }
 
 result<io::found_files> find_manifest_files(const std::vector<std::string>& paths) {
-  return io::find_files(paths, manifest_extensions());
+  std::set<std::string> extensions = manifest_extensions();
+  extensions.insert(".SQL");
+  MOLDAU_TRY_ASSIGN(io::found_files found, io::find_files(paths, extensions));
+  // A folder may also have a database's scripts.
+  std::erase_if(found.matching, [](const std::string& path) {
+    if (!is_sql_path(path)) return false;
+    const auto text = io::read_bounded(path, manifest::file_bytes_max, io::overflow::refuse);
+    return text && convert_view_script(*text) == "";
+  });
+  return found;
 }
 
 std::string folder_of_file(const std::string& path) {
@@ -103,6 +113,11 @@ result<manifest::resources> read_manifest_paths(const manifest_arguments& given)
   std::set<std::string> read_paths;
   for (const std::string& path : found.matching) {
     MOLDAU_TRY_ASSIGN(std::string text, read_manifest_text(path));
+    if (is_sql_path(path)) {
+      auto converted = convert_view_script(text);
+      if (!converted) return fail(errc::invalid_argument, fmt::format("{}: {}", path, converted.error().message));
+      text = *std::move(converted);
+    }
     sources.push_back({path == "-" ? "standard input" : path, std::move(text)});
     read_paths.insert(io::real_file_path(path));
   }

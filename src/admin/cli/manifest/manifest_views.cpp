@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <nlohmann/json.hpp>
 
 #include "admin/cli/io/io.hpp"
 #include "admin/cli/io/io_progress.hpp"
@@ -11,6 +12,7 @@
 #include "admin/manifest/connector_topics.hpp"
 #include "admin/operations/view_class.hpp"
 #include "sql/views/statements/view_config_check.hpp"
+#include "sql/views/statements/view_syntax.hpp"
 
 namespace moldau::cli {
 namespace {
@@ -37,6 +39,24 @@ bool changes_view_input(const manifest::change_set& changes, const std::string& 
 }
 
 }  // namespace
+
+bool is_sql_path(std::string_view path) {
+  return sql::fold_case(path).ends_with(".sql");
+}
+
+result<std::string> convert_view_script(std::string_view text) {
+  MOLDAU_TRY_ASSIGN(const auto configs, views::read_view_script(text));
+  std::string out;
+  for (const auto& config : configs) {
+    const nlohmann::json resource = {{"apiVersion", "kafka.strimzi.io/v1beta2"},
+                                     {"kind", "KafkaConnector"},
+                                     {"metadata", {{"name", config.at("view.name")}}},
+                                     {"spec", {{"class", "MaterializedView"}, {"config", config}}}};
+    out +=
+        (out.empty() ? "" : "---\n") + resource.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace) + '\n';
+  }
+  return out;
+}
 
 result<std::vector<std::string>> check_changed_views(const context& in, client::admin& admin,
                                                      const manifest::change_set& changes) {

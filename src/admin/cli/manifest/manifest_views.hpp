@@ -13,4 +13,8 @@ namespace moldau::cli {
 [[nodiscard]] result<std::vector<std::string>> check_changed_views(const context& in, client::admin& admin,
                                                                    const manifest::change_set& changes);
 
+[[nodiscard]] bool is_sql_path(std::string_view path);
+/// A `KafkaConnector` for each view of a script. Empty if it has none. Errors: those of `views::read_view_script`.
+[[nodiscard]] result<std::string> convert_view_script(std::string_view text);
+
 }  // namespace moldau::cli

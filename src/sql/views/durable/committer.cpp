@@ -5,26 +5,21 @@
 #include <algorithm>
 #include <unordered_map>
 
+#include "core/base/assert.hpp"
 #include "sql/query/partition_reader.hpp"
 #include "sql/query/view_table.hpp"
 #include "sql/records/view_header.hpp"
-#include "sql/views/durable/aborted_results.hpp"
-#include "sql/views/durable/foreign_results.hpp"
 #include "sql/views/runner/input_windows.hpp"
 
 namespace moldau::views {
 namespace {
 
-/// A commit becomes visible in each partition separately, so the result has only one.
-constexpr partition_id result_partition{0};
-constexpr std::int64_t report_interval_ms = 1000;
-constexpr std::int64_t input_check_interval_ms = 3000;
 constexpr std::int64_t save_interval_ms = 10'000;
-/// Compaction leaves the active segment alone, so it hasn't yet removed the row that a record of this age overwrote.
-constexpr std::int64_t uncompacted_age_ms = 600'000;
 constexpr std::size_t erased_rows_max = 20'000;
 /// No key of a result, which is JSON, is this or greater.
 constexpr std::string_view after_all_keys = "\xff";
+/// No row is this text, because each is a JSON object.
+constexpr std::string_view held_tombstone = "null";
 
 /// Big-endian, so that earlier generations come first.
 std::string generation_prefix(std::uint32_t generation) {
@@ -71,21 +66,46 @@ committer::committer(parts with, std::string header, topic_id state_topic, const
       result_end_(start.result_end),
       result_checked_(start.result_checked),
       foreign_end_(start.foreign_end),
-      seen_end_(start.result_checked) {
+      seen_end_(start.result_checked),
+      settings_(in_.admin, in_.options.name, in_.view, in_.options.warn),
+      retention_ms_(start.retention_ms),
+      compacted_ms_(start.compacted_ms != 0 ? start.compacted_ms : in_.options.loop.wall_ms()),
+      deleted_ms_(start.deleted_ms) {
   for (const input_topic& input : in_.view.inputs) {
     if (input.is_view) input_views_.push_back(input.name);
   }
 }
 
+void committer::enter(phase next) {
+  using enum phase;
+  const bool is_running = phase_ == loading || phase_ == following || phase_ == holding;
+  MOLDAU_ASSERT(next == finished    ? is_running
+                : next == following ? phase_ != following && phase_ != finished
+                : next == holding   ? has_key() && (phase_ == starting || phase_ == following)
+                                    : next == loading && phase_ == starting);
+  // A row of an open transaction would become visible in the wrong phase.
+  MOLDAU_ASSERT(next == finished || !has_sent_results_);
+  phase_ = next;
+}
+
 result<void> committer::begin(bool has_new_definition) {
+  MOLDAU_ASSERT(phase_ == phase::starting);
   if (has_new_definition) {
     MOLDAU_TRY(send_definition(committed_.is_loaded));
     MOLDAU_TRY(commit_transaction(committed_));
   }
+  MOLDAU_TRY(update_settings());
+  if (!committed_.is_loaded) MOLDAU_TRY(delete_earlier_rows());
   MOLDAU_TRY(check_results(committed_));
-  if (in_.view.plan.key != key_kind::none) MOLDAU_TRY(overwrite_aborted_results());
+  if (has_key()) MOLDAU_TRY(overwrite_aborted_results());
   MOLDAU_TRY(erase_other_generations());
-  return committed_.is_loaded ? erase_held_rows() : result<void>();
+  // An import that a crash has ended starts over.
+  if (committed_.needs_import)
+    MOLDAU_TRY(erase_rows(generation_prefix(committed_.generation), generation_prefix(committed_.generation + 1)));
+  enter(!committed_.is_loaded                ? phase::loading
+        : committed_.is_partial && has_key() ? phase::holding
+                                             : phase::following);
+  return phase_ == phase::following ? erase_held_rows() : result<void>();
 }
 
 result<void> committer::erase_other_generations() {
@@ -99,68 +119,15 @@ result<void> committer::erase_other_generations() {
   return {};
 }
 
-result<void> committer::check_results(const progress& reached) {
-  const bool has_key = in_.view.plan.key != key_kind::none;
-  // The first result is compared with the whole topic.
-  if (has_key && !committed_.is_loaded) return {};
-  MOLDAU_TRY_ASSIGN(const sql::offset_range range, list_range(in_.admin, {in_.options.name, result_partition}));
-  // The last marker may be on its way.
-  const bool is_cut_off = range.end + 1 < result_end_;
-  if (has_key && (is_cut_off || range.begin > committed_.result_begin)) {
-    return fail(errc::invalid_request,
-                fmt::format("the view's topic has lost rows, because {}. CREATE OR REPLACE MATERIALIZED VIEW with the "
-                            "same query builds it again",
-                            is_cut_off ? "it is an older copy than the view's state"
-                                       : "retention has removed records; it needs cleanup.policy=compact"));
-  }
-  if (is_cut_off) {
-    in_.options.warn(fmt::format("the view's topic is an older copy than its state, and lacks the offsets {} to {}",
-                                 range.end.value(), result_end_.value() - 1));
-    result_end_ = result_checked_ = seen_end_ = range.end;
-  }
-  // Aborted transactions take offsets too, so only the records can tell.
-  if (range.end > result_end_) MOLDAU_TRY(overwrite_foreign_results(range, reached));
-  result_checked_ = std::exchange(seen_end_, range.end);
-  std::string problem;
-  if (foreign_end_ > range.begin) {
-    problem = fmt::format(
-        "has another producer's records among its rows, up to offset {}\n  stop that producer. 'moldau topic "
-        "delete-records {} 0:{}' removes them with all earlier rows",
-        foreign_end_.value() - 1, in_.options.name, foreign_end_.value());
-  }
-  return std::exchange(problem_, problem) == problem ? result<void>() : in_.status.publish(problem_);
-}
-
-result<void> committer::overwrite_foreign_results(const sql::offset_range& range, const progress& reached) {
-  MOLDAU_TRY_ASSIGN(const foreign_results found, find_foreign_results(in_.reads, range, result_checked_));
-  result_end_ = seen_end_ = range.end;
-  if (!found.last) return {};
-  if (in_.view.plan.key == key_kind::none) {
-    foreign_end_ = *found.last + 1;
-  } else {
-    const std::string cause =
-        fmt::format("another producer has written to the view's topic, last at offset {}", found.last->value());
-    const bool may_be_compacted = in_.options.loop.wall_ms() - found.first_ms > uncompacted_age_ms;
-    if (may_be_compacted &&
-        std::ranges::any_of(found.rows, [](const auto& row) { return row.second.header.empty(); })) {
-      return fail(errc::invalid_request, cause +
-                                             ", and compaction may have removed the view's own rows. Stop that "
-                                             "producer; CREATE OR REPLACE MATERIALIZED VIEW builds the view again");
-    }
-    for (const auto& [key, row] : found.rows) MOLDAU_TRY(send_result(key, row.value, row.value ? row.header : header_));
-    repair_note_ = cause + "; the view has restored its own rows";
-    in_.options.warn(repair_note_);
-  }
-  result_checked_ = range.end;
-  return commit_transaction(reached);
-}
-
 void committer::complete_progress(progress& reached) const {
   reached.state_bytes = in_.store.size_bytes();
   reached.result_begin = committed_.result_begin;
   reached.result_end = result_end_;
   reached.result_checked = result_checked_;
   reached.foreign_end = foreign_end_;
+  reached.retention_ms = retention_ms_;
+  reached.compacted_ms = compacted_ms_;
+  reached.deleted_ms = deleted_ms_;
   const std::int64_t period_ms = find_expiry_period_ms(in_.view);
   if (period_ms == 0) return;
   reached.expired = committed_.expired;
@@ -173,14 +140,8 @@ void committer::complete_progress(progress& reached) const {
   reached.expiring_ms = now_ms;
 }
 
-result<void> committer::overwrite_aborted_results() {
-  MOLDAU_TRY_ASSIGN(const sql::offset_range range, list_range(in_.admin, {in_.options.name, result_partition}));
-  MOLDAU_TRY_ASSIGN(const auto rows, find_aborted_results(in_.reads, range));
-  for (const auto& [key, row] : rows) MOLDAU_TRY(send_result(key, row.value, row.value ? row.header : header_));
-  return rows.empty() ? result<void>() : commit_transaction(committed_);
-}
-
 result<void> committer::finish() {
+  enter(phase::finished);
   if (!position_ || transaction_ || in_.store.rows().changes()->has_changes()) return {};
   return in_.store.save(*position_);
 }
@@ -213,13 +174,23 @@ result<void> committer::send(const client::outgoing_record& record) {
 
 result<void> committer::send_result(std::string_view key, std::optional<std::string_view> value,
                                     std::string_view types) {
-  const header_view header{records::view_header_name, as_bytes(types)};
-  client::outgoing_record record{.topic = in_.options.name, .partition = result_partition, .headers = {&header, 1}};
-  if (in_.view.plan.key != key_kind::none) record.key = as_bytes(key);
-  if (value) record.value = as_bytes(*value);
+  MOLDAU_TRY(begin_transaction());
+  if (has_sent_results_) MOLDAU_TRY(send(last_result({records::view_header_name, as_bytes(last_types_)})));
+  last_key_ = key;
+  last_value_ = value.value_or("");
+  last_types_ = types;
+  is_last_tombstone_ = !value;
+  has_sent_deletion_ |= !value;
   result_end_ = result_end_ + (std::exchange(has_sent_results_, true) ? 1 : 2);
   if (++report_.records_written % 1024 == 0) report_if_due();
-  return send(record);
+  return {};
+}
+
+client::outgoing_record committer::last_result(const header_view& types) const {
+  client::outgoing_record record{.topic = in_.options.name, .partition = result_partition, .headers = {&types, 1}};
+  if (has_key()) record.key = as_bytes(last_key_);
+  if (!is_last_tombstone_) record.value = as_bytes(last_value_);
+  return record;
 }
 
 result<void> committer::send_definition(bool is_loaded) {
@@ -235,20 +206,22 @@ result<void> committer::send_definition(bool is_loaded) {
 }
 
 result<void> committer::write(std::vector<result_change> changes) {
-  const bool is_held = !committed_.is_loaded && in_.view.plan.key != key_kind::none;
-  const bool waits_for_commit = !input_views_.empty() && in_.view.plan.key != key_kind::none;
-  for (result_change& change : changes) {
-    if (!is_held && waits_for_commit) {
-      unsent_.insert_or_assign(std::move(change.key), std::move(change.value));
-    } else if (!is_held) {
+  MOLDAU_ASSERT(phase_ != phase::starting && phase_ != phase::finished);
+  for (const result_change& change : changes) {
+    if (phase_ == phase::following || !has_key()) {
       MOLDAU_TRY(send_result(change.key, change.value, header_));
-    } else if (change.value) {
-      held_.put(change.key, *change.value);
+    } else if (change.value || phase_ == phase::holding) {
+      held_.put(change.key, change.value ? std::string_view(*change.value) : held_tombstone);
     } else {
       held_.erase(change.key);
     }
   }
   return {};
+}
+
+result<void> committer::hold(std::vector<result_change> changes) {
+  if (phase_ != phase::holding) enter(phase::holding);
+  return write(std::move(changes));
 }
 
 result<void> committer::check_skipping(const bad_record& bad) const {
@@ -312,7 +285,23 @@ result<void> committer::publish_held_rows() {
   return {};
 }
 
+result<void> committer::publish_held_changes() {
+  result<void> sent;
+  try {
+    held_.walk("", after_all_keys, [&](std::string_view key, std::string_view value) {
+      sent = send_result(key, value == held_tombstone ? std::nullopt : std::optional(value), header_);
+      return sent.has_value();
+    });
+  } catch (const error& why) {
+    return std::unexpected(why);
+  }
+  return sent;
+}
+
 result<void> committer::commit(const progress& reached) {
+  MOLDAU_ASSERT(phase_ != phase::starting && phase_ != phase::finished);
+  MOLDAU_ASSERT(phase_ == phase::loading ||
+                (reached.is_loaded && (!reached.is_partial || !has_key() || phase_ == phase::holding)));
   // The limit is for one state, but a rebuild keeps the previous one until it has its first result.
   const std::uint64_t previous_bytes =
       in_.previous != nullptr && !committed_.is_loaded ? in_.previous->progress.state_bytes : 0;
@@ -322,15 +311,28 @@ result<void> committer::commit(const progress& reached) {
                             "or let rows expire with a condition on now(); EXPLAIN names the state that grows",
                             in_.store.size_bytes(), in_.options.state_bytes_max));
   }
-  for (const auto& [key, value] : std::exchange(unsent_, {})) MOLDAU_TRY(send_result(key, value, header_));
-  if (!reached.is_loaded || committed_.is_loaded) return commit_transaction(reached);
-  if (in_.view.plan.key != key_kind::none) MOLDAU_TRY(publish_held_rows());
-  // The first query after a long load must not take that load for a stall.
-  MOLDAU_TRY(in_.status.publish(problem_, in_.options.loop.wall_ms()));
-  MOLDAU_TRY(send_definition(true));
+  if (phase_ == phase::following || !reached.is_loaded || reached.is_partial) return commit_transaction(reached);
+  const bool is_first = phase_ == phase::loading;
+  if (has_key()) MOLDAU_TRY(is_first ? publish_held_rows() : publish_held_changes());
+  if (is_first) {
+    // The first query after a long load must not take that load for a stall.
+    MOLDAU_TRY(in_.status.publish(problem_, in_.options.loop.wall_ms()));
+    MOLDAU_TRY(send_definition(true));
+  }
   MOLDAU_TRY(commit_transaction(reached));
-  MOLDAU_TRY(erase_other_generations());
+  enter(phase::following);
+  if (is_first) MOLDAU_TRY(erase_other_generations());
   return erase_held_rows();
+}
+
+void committer::announce(const cut& reached) {
+  MOLDAU_ASSERT(phase_ == phase::following && !has_sent_results_);
+  report_.caught_up_ms = reached.caught_up_ms;
+  cut own = reached;
+  own.rows_begin = committed_.rows_begin;
+  own.read[{in_.options.name, result_partition}] = std::max(published_end_, result_end_);
+  own.views.insert(in_.options.name);
+  in_.status.announce(write_cut(own), problem_);
 }
 
 result<void> committer::commit_transaction(progress reached) {
@@ -343,15 +345,27 @@ result<void> committer::commit_transaction(progress reached) {
     return (sent = send(record)).has_value();
   });
   MOLDAU_TRY(sent);
+  if (has_sent_results_) {
+    const std::int64_t wall_ms = in_.options.loop.wall_ms();
+    if (wall_ms - deleted_ms_ > settings_.compaction_lag_ms()) deleted_ms_ = 0;
+    if (std::exchange(has_sent_deletion_, false)) deleted_ms_ = wall_ms;
+  }
   complete_progress(reached);
   const std::string text = write_progress(reached);
   record.key = as_bytes(progress_key);
   record.value = as_bytes(text);
   MOLDAU_TRY(begin_transaction());
+  std::optional<async<client::delivery>> result_delivery;
+  if (has_sent_results_)
+    result_delivery = transaction_->send(last_result({records::view_header_name, as_bytes(last_types_)}));
   auto delivery = transaction_->send(record);
   if (const auto done = transaction_->commit().get(); !done) return abort_after(done.error());
   transaction_.reset();
   has_sent_results_ = false;
+  if (result_delivery) {
+    MOLDAU_TRY_ASSIGN(const client::delivery last_row, result_delivery->get());
+    published_end_ = last_row.offset + 2;
+  }
   MOLDAU_TRY_ASSIGN(const client::delivery last, delivery.get());
   position_ = last.offset + 1;
   committed_ = std::move(reached);
@@ -380,67 +394,6 @@ result<void> committer::erase_rows(std::string from, const std::string& to) {
 result<void> committer::erase_held_rows() {
   const std::string prefix = held_prefix(committed_.generation);
   return erase_rows(prefix, prefix + std::string(after_all_keys));
-}
-
-result<void> committer::check_own_topics() {
-  for (const auto& [name, id] :
-       {std::pair(in_.options.name, committed_.result_topic), {state_topic_, state_topic_id_}}) {
-    MOLDAU_TRY_ASSIGN(const auto described, describe_topic(in_.admin, name));
-    if (described && described->id == id) continue;
-    return fail(errc::invalid_request,
-                fmt::format("the view's topic '{}' was deleted. Run DROP MATERIALIZED VIEW {} DELETE TOPIC, and create "
-                            "the view again",
-                            name, sql::quote_name(in_.options.name)));
-  }
-  return {};
-}
-
-result<void> committer::check_result_policy() {
-  if (in_.view.plan.key == key_kind::none) return {};
-  MOLDAU_TRY_ASSIGN(const auto configs, read_topic_configs(in_.admin, in_.options.name));
-  if (configs.empty() || configs.at("cleanup.policy") == "compact") return {};
-  return fail(errc::invalid_request,
-              fmt::format("the view's topic '{0}' needs cleanup.policy=compact, or retention removes its rows\n  run "
-                          "'moldau topic alter {0} -c cleanup.policy=compact', and restart the view",
-                          in_.options.name));
-}
-
-result<void> committer::observe(const progress& reached, std::uint64_t records_read) {
-  report_.records_read = records_read;
-  is_behind_ = in_.options.loop.wall_ms() - reached.caught_up_ms > sql::view_delay_max_ms;
-  report_if_due();
-  if (transaction_ || !unsent_.empty() || in_.options.loop.steady_ms() < next_check_ms_) return {};
-  next_check_ms_ = in_.options.loop.steady_ms() + report_interval_ms;
-  // A heartbeat would create a deleted state topic again.
-  MOLDAU_TRY(check_own_topics());
-  if (in_.options.loop.steady_ms() >= next_input_check_ms_) {
-    // At first, the brokers may not show a policy yet that this start has set.
-    if (next_input_check_ms_ != 0) MOLDAU_TRY(check_result_policy());
-    const std::string cause = sql::describe_stopped_input(in_.reads, in_.admin, input_views_);
-    stale_note_ = cause.empty() ? "" : "the view isn't up to date, because " + cause;
-    next_input_check_ms_ = in_.options.loop.steady_ms() + input_check_interval_ms;
-  }
-  MOLDAU_TRY(check_results(reached));
-  in_.status.refresh(reached.caught_up_ms, problem_);
-  return {};
-}
-
-std::string committer::describe_state() const {
-  if (!committed_.is_loaded) return "the view is reading the records that existed at its creation";
-  if (!stale_note_.empty()) return stale_note_;
-  if (is_behind_) return "the view hasn't caught up with its inputs for over 30 s; restart it if its lag never falls";
-  if (!problem_.empty()) return "the view " + problem_;
-  if (!repair_note_.empty()) return repair_note_;
-  return committed_.skipped_records > 0 ? "the view has skipped bad records" : "";
-}
-
-void committer::report_if_due() {
-  const std::int64_t now_ms = in_.options.loop.steady_ms();
-  if (now_ms < next_report_ms_) return;
-  next_report_ms_ = now_ms + report_interval_ms;
-  report_.note = describe_state();
-  report_.is_owner = true;
-  in_.options.report(report_);
 }
 
 }  // namespace moldau::views

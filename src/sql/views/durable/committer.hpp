@@ -1,6 +1,6 @@
 #pragma once
 
-#include <map>
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <vector>
@@ -9,6 +9,7 @@
 #include "sql/views/durable/durable_view.hpp"
 #include "sql/views/durable/local_store.hpp"
 #include "sql/views/durable/status_writer.hpp"
+#include "sql/views/durable/view_topics.hpp"
 #include "sql/views/runner/stored_view.hpp"
 
 namespace moldau::views {
@@ -51,31 +52,61 @@ class committer final : public destination {
   [[nodiscard]] result<void> finish();
 
   result<void> write(std::vector<result_change> changes) override;
+  result<void> hold(std::vector<result_change> changes) override;
   result<void> check_skipping(const bad_record& bad) const override;
   result<void> skip(const bad_record& bad) override;
   result<void> commit(const progress& reached) override;
+  void announce(const cut& reached) override;
   bool is_full() const override { return in_.store.needs_saving(); }
   result<void> observe(const progress& reached, std::uint64_t records_read) override;
 
  private:
+  enum class phase : std::uint8_t {
+    /// Until `begin` has cleaned up.
+    starting,
+    /// The result's rows stay in the state until there is a first result. A view without a key sends them.
+    loading,
+    /// Each commit has the result's changes.
+    following,
+    /// The view is between two cuts, and the result's changes stay in the state.
+    holding,
+    finished,
+  };
+
+  /// A commit becomes visible in each partition separately, so the result has only one.
+  static constexpr partition_id result_partition{0};
+  static constexpr std::int64_t report_interval_ms = 1000;
+
+  /// Asserts the order of the phases.
+  void enter(phase next);
+  [[nodiscard]] bool has_key() const { return in_.view.plan.key != key_kind::none; }
   [[nodiscard]] result<void> begin_transaction();
   /// Always fails.
   [[nodiscard]] result<void> abort_after(const client::transaction_error& why);
   [[nodiscard]] result<void> send(const client::outgoing_record& record);
   [[nodiscard]] result<void> send_result(std::string_view key, std::optional<std::string_view> value,
                                          std::string_view types);
-  [[nodiscard]] result<void> overwrite_aborted_results();
-  /// Fails if the result's topic has lost rows, and corrects other producers' records. Call it between transactions.
-  [[nodiscard]] result<void> check_results(const progress& reached);
-  [[nodiscard]] result<void> overwrite_foreign_results(const sql::offset_range& range, const progress& reached);
+  [[nodiscard]] client::outgoing_record last_result(const header_view& types) const;
   /// Adds the fields that the loop doesn't keep up.
   void complete_progress(progress& reached) const;
   [[nodiscard]] result<void> erase_other_generations();
   [[nodiscard]] result<void> send_definition(bool is_loaded);
   [[nodiscard]] result<void> publish_held_rows();
+  [[nodiscard]] result<void> publish_held_changes();
   [[nodiscard]] result<void> commit_transaction(progress reached);
   [[nodiscard]] result<void> erase_rows(std::string from, const std::string& to);
   [[nodiscard]] result<void> erase_held_rows();
+
+  // committer_upkeep.cpp: the work between two transactions.
+  [[nodiscard]] result<void> overwrite_aborted_results();
+  /// Fails if the result's topic has lost rows, and corrects other producers' records.
+  [[nodiscard]] result<void> check_results(const progress& reached);
+  [[nodiscard]] result<void> overwrite_foreign_results(const sql::offset_range& range, const progress& reached);
+  /// Brokers compact no segment until a later record closes it, and RocksDB no file until later ones come.
+  [[nodiscard]] result<void> erase_deleted_rows(const progress& reached);
+  [[nodiscard]] result<void> repeat_last_deletion();
+  [[nodiscard]] result<void> delete_earlier_rows();
+  [[nodiscard]] result<void> update_settings();
   /// Retention would remove the rows that haven't changed for long.
   [[nodiscard]] result<void> check_result_policy();
   [[nodiscard]] std::string describe_state() const;
@@ -86,11 +117,16 @@ class committer final : public destination {
   std::string state_topic_;
   topic_id state_topic_id_;
   progress committed_;
-  /// The result's rows until the view is loaded.
+  phase phase_ = phase::starting;
+  /// The result's rows while loading, and its changes while holding.
   prefixed_state held_;
-  /// For a view on other views: each key's last change since the commit. Earlier ones would show consumers a result
-  /// for half of an input's commit.
-  std::map<std::string, std::optional<std::string>> unsent_;
+  /// The open transaction's last result. It is sent with the commit, so that its offset is known.
+  std::string last_key_;
+  std::string last_value_;
+  std::string last_types_;
+  bool is_last_tombstone_ = false;
+  /// The end of the last commit's marker in the result's topic. Other producers' records don't make it wrong.
+  offset published_end_{0};
   std::optional<client::transaction> transaction_;
   /// The changelog's offset after the last commit of this process.
   std::optional<offset> position_;
@@ -100,7 +136,13 @@ class committer final : public destination {
   offset foreign_end_;
   /// The result's end at the last check. It counts as checked one check later, because a late marker can hide a record.
   offset seen_end_;
+  topic_settings settings_;
+  /// As in `progress`.
+  std::int64_t retention_ms_;
+  std::int64_t compacted_ms_;
+  std::int64_t deleted_ms_;
   bool has_sent_results_ = false;
+  bool has_sent_deletion_ = false;
   /// For the view's readers, while its topic has a record that it can't correct.
   std::string problem_;
   std::string repair_note_;
@@ -112,6 +154,7 @@ class committer final : public destination {
   std::int64_t next_input_check_ms_ = 0;
   std::int64_t next_report_ms_ = 0;
   std::int64_t next_check_ms_ = 0;
+  std::int64_t next_settings_check_ms_ = 0;
   std::int64_t next_save_ms_ = 0;
   std::int64_t next_warning_ms_ = 0;
 };

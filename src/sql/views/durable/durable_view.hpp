@@ -21,6 +21,9 @@ struct view_report {
   std::uint64_t records_written = 0;
   std::uint64_t records_skipped = 0;
   std::uint64_t commits = 0;
+  /// As in the view's last cut, or else the time of its creation. 0 while the view is starting.
+  std::int64_t caught_up_ms = 0;
+  std::uint64_t state_bytes = 0;
 };
 
 struct durable_options {

@@ -4,6 +4,7 @@
 
 #include "core/base/assert.hpp"
 #include "sql/query/partition_reader.hpp"
+#include "streams/state/compact_files.hpp"
 
 namespace moldau::views {
 namespace {
@@ -81,6 +82,10 @@ result<void> local_store::save(offset position, std::int64_t in_sync_ms) {
   if (!done) failure_ = done.error();
   saved_bytes_ = rows_->totals().bytes;
   return status();
+}
+
+result<void> local_store::compact() {
+  return streams::compact_files(*storage_);
 }
 
 bytes_view prefixed_state::full_key(std::string_view key) {

@@ -39,6 +39,9 @@ class local_store {
   /// Call it only when all changes are committed, up to this offset.
   [[nodiscard]] result<void> save(offset position);
 
+  /// Removes the rows from the files that were deleted before the last save.
+  [[nodiscard]] result<void> compact();
+
   /// After a failed read, `status` has the error.
   [[nodiscard]] streams::row_map& rows() { return *rows_; }
   [[nodiscard]] result<void> status() const { return failure_ ? std::unexpected(*failure_) : result<void>(); }

@@ -9,7 +9,9 @@
 #include "sql/views/durable/committer.hpp"
 #include "sql/views/durable/durable_view.hpp"
 #include "sql/views/durable/status_writer.hpp"
+#include "sql/views/durable/view_topics.hpp"
 #include "sql/views/runner/copied_topics.hpp"
+#include "sql/views/runner/input_cuts.hpp"
 #include "sql/views/runner/replacement.hpp"
 #include "sql/views/runner/value_kinds.hpp"
 
@@ -42,6 +44,8 @@ type_change compare_types(const definition& before, const definition& after) {
     for (const std::size_t index : before.plan.inputs[i].columns) {
       const sql::column& was = before.inputs[i].layout->columns.at(index);
       const auto now = std::ranges::find(columns, was.name, &sql::column::name);
+      // A star has selected a column that its table has dropped.
+      if (now != columns.end() && now->history.presence != was.history.presence) out = type_change::wider;
       if (now == columns.end() || sql::type_text(*now) == sql::type_text(was)) continue;
       if (count_json_parts(*now) > count_json_parts(was)) return type_change::mixed;
       out = type_change::wider;
@@ -64,6 +68,7 @@ class view_start {
         loop_(options.loop),
         request_{options.name, options.query, options.revision, options.discarded_ms} {
     loop_.warn = options.warn;
+    loop_.name = options.name;
   }
 
   /// After a `run` that has succeeded: whether the view must run again, with wider types or to skip a record.
@@ -94,24 +99,21 @@ class view_start {
       MOLDAU_TRY(define_or_wait(nullptr));
       MOLDAU_TRY(check_build(reads_, admin_, std::nullopt, request_, *defined_));
     }
-    MOLDAU_TRY_ASSIGN(const auto state_topic, ensure_topic({.name = state_topic_,
-                                                            .partitions = 3,
-                                                            .configs = {{"cleanup.policy", "compact"},
-                                                                        {"segment.bytes", "67108864"},
-                                                                        {"max.message.bytes", "33554432"}}},
-                                                           defined_ ? &*defined_ : nullptr));
+    MOLDAU_TRY_ASSIGN(const auto state_topic,
+                      ensure_topic(admin_, describe_state_topic(options_.name), defined_ ? &*defined_ : nullptr));
     if (options_.was_owner) MOLDAU_TRY(check_still_owner());
     MOLDAU_TRY_ASSIGN(client::producer producer, fence_former_owner());
     MOLDAU_TRY_ASSIGN(auto stored,
                       read_stored_view(reads_, admin_, options_.name, client::isolation::read_uncommitted));
     if (stored && stored->progress.owner != options_.owner) MOLDAU_TRY(claim(producer, stored->progress));
     MOLDAU_TRY_ASSIGN(const sql::view_status status, sql::read_view_status(reads_, admin_, options_.name));
-    MOLDAU_TRY(open_status(status.current_ms));
+    MOLDAU_TRY(open_status(status));
     if (!status.problem.empty()) MOLDAU_TRY(status_->publish(""));
     MOLDAU_TRY_ASSIGN(const bool has_new_definition, choose_definition(stored));
-    const auto& [view, start, previous] = *stored;
+    auto& [view, start, previous] = *stored;
     MOLDAU_TRY(check_topic_names(view));
-    if (!options_.dead_letter_topic.empty()) MOLDAU_TRY(ensure_topic({.name = options_.dead_letter_topic}, &view));
+    if (!options_.dead_letter_topic.empty())
+      MOLDAU_TRY(ensure_topic(admin_, {.name = options_.dead_letter_topic}, &view));
 
     local_store store({.folder = options_.state_folder,
                        .memory_bytes = options_.cache_bytes,
@@ -124,18 +126,66 @@ class view_start {
                      make_view_header(options_.name, view.plan, operators.outputs()), state_topic.id, start);
     MOLDAU_TRY(output.check_own_topics());
     MOLDAU_TRY(output.begin(has_new_definition));
+    if (start.needs_import) MOLDAU_TRY(import_state(*stored, store, operators, output));
     auto done = run_view_loop(view, start, operators, output, admin_, loop_);
     // A new start restores a damaged database, but would read the same damaged batch or row again.
     if (!done && done.error().code == errc::corrupt_message && store.status()) done.error().code = errc::malformed;
     if (!done && done.error().code == misfit_code) return widen_types(view, done.error().message);
+    if (!done && (done.error().code == input_replaced_code || done.error().code == errc::invalid_request)) {
+      MOLDAU_TRY_ASSIGN(request_.replaced_inputs, find_replaced_inputs(view));
+      if (!request_.replaced_inputs.empty()) {
+        options_.warn(
+            fmt::format("the view is built again, because '{}' has all new rows", *request_.replaced_inputs.begin()));
+        defined_.reset();
+        needs_restart_ = true;
+        return {};
+      }
+    }
     MOLDAU_TRY(done);
     return output.finish();
   }
 
  private:
+  /// The input views without a key that have got another query since the view was built.
+  result<std::set<std::string>> find_replaced_inputs(const definition& view) {
+    std::set<std::string> out;
+    for (const input_topic& input : view.inputs) {
+      if (!input.is_view) continue;
+      const auto stored = read_stored_view(reads_, admin_, input.name, client::isolation::read_committed);
+      if (!stored && stored.error().retriable()) return std::unexpected(stored.error());
+      if (stored && *stored && (*stored)->progress.result_topic == input.id &&
+          (*stored)->progress.rows_begin > position_in(view.begins, {input.name, partition_id(0)})) {
+        // Its first result tells the new columns.
+        if (!(*stored)->progress.is_loaded)
+          return fail(errc::leader_not_available, fmt::format("the view waits until '{}' is built again", input.name));
+        out.insert(input.name);
+      }
+    }
+    return out;
+  }
+
+  static result<void> import_state(stored_view& view, local_store& store, dataflow& operators, committer& output) {
+    const auto transfer = view.previous ? find_transfer(*view.previous, view.definition) : std::nullopt;
+    if (!transfer) return fail(errc::invalid_request, "the view's earlier state is gone. " + explain_discarding(view));
+    prefixed_state earlier(store, operator_prefix(view.previous->progress.generation));
+    const auto write = [&](std::vector<result_change> changes) -> result<void> {
+      MOLDAU_TRY(output.write(std::move(changes)));
+      if (output.is_full()) MOLDAU_TRY(output.commit(view.progress));
+      return output.observe(view.progress, 0);
+    };
+    auto done =
+        operators.import_state(view.previous->definition.plan, earlier, *transfer, view.progress.clock_us, write);
+    if (!done && !done.error().retriable() && done.error().code != errc::producer_fenced) {
+      return fail(errc::invalid_request, fmt::format("the view can't take over its earlier state: {}\n  {}",
+                                                     done.error().message, explain_discarding(view)));
+    }
+    view.progress.needs_import = false;
+    return done;
+  }
+
   /// Makes `stored` the view to run, and returns whether its definition's record must be written.
   result<bool> choose_definition(std::optional<stored_view>& stored) {
-    const bool is_widened = std::exchange(needs_rebuild_, false);
+    const bool is_widened = request_.widens_types = std::exchange(needs_rebuild_, false);
     bool is_copy = false;
     const topic_id original_result = stored ? stored->progress.result_topic : topic_id();
     if (stored) {
@@ -152,11 +202,16 @@ class view_start {
       stored = std::move(earlier);
     }
     MOLDAU_TRY(keep_stored_spelling(admin_, stored, request_.query));
-    if (kind != start_kind::build && !is_widened) {
+    if (kind != start_kind::build && !is_widened && request_.replaced_inputs.empty()) {
       if (stored->progress.result_topic != original_result) MOLDAU_TRY(check_copied_results(*stored));
       return is_copy || kind == start_kind::go_back;
     }
+    // The user's own rebuild needn't wait for the view to notice a replaced input.
+    if (stored) {
+      MOLDAU_TRY_ASSIGN(request_.replaced_inputs, find_replaced_inputs(stored->published().definition));
+    }
     MOLDAU_TRY_ASSIGN(stored, create(stored, is_widened));
+    request_.replaced_inputs.clear();
     return true;
   }
 
@@ -175,23 +230,27 @@ class view_start {
     return {};
   }
 
-  result<void> open_status(std::int64_t current_ms) {
+  result<void> open_status(const sql::view_status& last) {
     if (status_) return {};
     client::producer_options chosen = options_.producer;
     chosen.transactional_id = {};
+    // Other views wait for these records.
+    chosen.linger_ms = 0;
     MOLDAU_TRY_ASSIGN(client::producer producer, client::producer::make(std::move(chosen)));
-    status_.emplace(std::move(producer), state_topic_, current_ms);
+    status_.emplace(std::move(producer), state_topic_, last);
     return {};
   }
 
   void publish_problem(const std::string& problem) {
-    result<void> done = open_status(0);
+    result<void> done;
+    if (!status_) done = open_status(sql::read_view_status(reads_, admin_, options_.name).value_or(sql::view_status()));
     if (done) done = status_->publish(problem);
     if (!done) options_.warn("queries of the view won't know why it isn't running: " + done.error().message);
   }
 
   /// With an `earlier` definition of the same query, the types come from all records that the view wouldn't skip.
-  result<void> define(const definition* earlier) {
+  /// With `keeps_columns`, they hold that definition's values too.
+  result<void> define(const definition* earlier, bool keeps_columns = false) {
     if (defined_) return {};
     sql::read_options reading = reads_.options();
     reading.on_progress = [this](std::uint64_t, std::uint64_t) { report("the view is inferring its inputs' columns"); };
@@ -202,8 +261,8 @@ class view_start {
         return has_wrong_kind(*earlier, topic, value);
       };
     }
-    MOLDAU_TRY_ASSIGN(definition made,
-                      define_view(std::move(reading), admin_, query, options_.loop.wall_ms(), options_.loop.stop));
+    MOLDAU_TRY_ASSIGN(definition made, define_view(std::move(reading), admin_, query, options_.loop.wall_ms(),
+                                                   options_.loop.stop, earlier, keeps_columns));
     made.query = request_.query;
     // The first run then uses exactly what later runs read.
     MOLDAU_TRY_ASSIGN(defined_, read_definition(write_definition(made), options_.registry));
@@ -227,11 +286,22 @@ class view_start {
     return done;
   }
 
-  /// Prepares a rebuild with types that fit all records, if that loses nothing. Otherwise it fails with the remedy.
+  /// Prepares a new definition with types that fit all records, if that loses nothing. Otherwise it fails with the
+  /// remedy.
   result<void> widen_types(const definition& view, const std::string& cause) {
     const auto stop = [&](const std::string& remedy) { return fail(errc::invalid_record, cause + "\n  " + remedy); };
+    MOLDAU_TRY_ASSIGN(const auto stored,
+                      read_stored_view(reads_, admin_, options_.name, client::isolation::read_uncommitted));
+    if (!stored) return fail(errc::leader_not_available, "the view's state can't be read");
+    MOLDAU_TRY_ASSIGN(const bool has_records, check_result_topic(admin_, options_.name, stored));
+    // A view without a key keeps its rows.
+    std::string loss;
+    if (view.plan.key != key_kind::none) {
+      MOLDAU_TRY_ASSIGN(loss, find_loss(reads_, admin_, stored->published(), options_.loop.wall_ms()));
+    }
+    const bool needs_state = !loss.empty() && !accepts_loss(*stored, request_);
     defined_.reset();
-    if (const auto done = define(&view); !done) {
+    if (const auto done = define(&view, needs_state); !done) {
       if (done.error().code != errc::invalid_request) return done;
       return stop(
           fmt::format("the query fails with types that include this record: {}\n  replace the view with a query for "
@@ -246,10 +316,9 @@ class view_start {
       needs_restart_ = true;
       return {};
     }
-    MOLDAU_TRY_ASSIGN(const auto stored,
-                      read_stored_view(reads_, admin_, options_.name, client::isolation::read_uncommitted));
-    MOLDAU_TRY_ASSIGN(const bool has_records, check_result_topic(admin_, options_.name, stored));
-    const bool is_replaceable = !has_records || check_replacement(options_.name, view, *defined_);
+    // Consumers would get the rows of a view without a key twice, so only the user may have them written anew.
+    const bool is_replaceable = !has_records || (check_replacement(options_.name, view, *defined_) &&
+                                                 (view.plan.key != key_kind::none || can_resume(view, *defined_)));
     const std::string remedy = is_replaceable
                                    ? "run the same CREATE OR REPLACE MATERIALIZED VIEW again, which builds the view "
                                      "from the records that exist now, with types that include this one"
@@ -260,13 +329,11 @@ class view_start {
     if (change == type_change::mixed)
       return stop(fmt::format("other records have another kind of value there. To read both as JSON, {}", remedy));
     if (!is_replaceable) return stop(remedy);
-    if (!stored) return fail(errc::leader_not_available, "the view's state can't be read");
-    MOLDAU_TRY_ASSIGN(const std::string loss, find_loss(reads_, admin_, stored->published(), *defined_, has_records));
-    if (!loss.empty() && !accepts_loss(*stored, request_)) {
+    if (needs_state && !find_transfer(stored->published(), *defined_)) {
       return stop(fmt::format("the view needs wider types, but isn't rebuilt automatically, because {}. {}", loss,
                               explain_discarding(*stored)));
     }
-    options_.warn("the view is built again with wider types, because " + cause);
+    options_.warn("the view gets wider types, because " + cause);
     needs_rebuild_ = needs_restart_ = true;
     return {};
   }
@@ -289,9 +356,12 @@ class view_start {
 
   result<stored_view> create(const std::optional<stored_view>& before, bool is_widened) {
     // A sample could miss the very record for which the same query is built again.
-    MOLDAU_TRY(define_or_wait(before && before->definition.query == request_.query ? &before->definition : nullptr));
-    MOLDAU_TRY_ASSIGN(const bool has_records, check_build(reads_, admin_, before, request_, *defined_));
-    MOLDAU_TRY_ASSIGN(const auto topic, ensure_topic(describe_result_topic(defined_->plan), &*defined_, !has_records));
+    MOLDAU_TRY(
+        define_or_wait(before && before->definition.query.text == request_.query.text ? &before->definition : nullptr));
+    MOLDAU_TRY_ASSIGN(const checked_build build, check_build(reads_, admin_, before, request_, *defined_));
+    const bool has_records = build.has_records;
+    MOLDAU_TRY_ASSIGN(const auto topic, ensure_topic(admin_, describe_result_topic(options_.name, defined_->plan),
+                                                     &*defined_, !has_records));
     if (topic.partitions.size() > 1)
       options_.warn(fmt::format("the view writes only the first partition of '{}'", options_.name));
     stored_view out{*defined_, initial_progress(*defined_)};
@@ -308,12 +378,35 @@ class view_start {
     }
     out.progress.generation = out.progress.last_generation = before->progress.last_generation + 1;
     const stored_view& published = before->published();
-    if (published.progress.is_loaded && published.progress.result_topic == topic.id &&
+    if (published.progress.is_loaded && (published.progress.result_topic == topic.id || build.transfer) &&
         published.definition.plan.key != key_kind::none && out.definition.plan.key != key_kind::none) {
       out.previous = std::make_shared<stored_view>(stored_view{published.definition, published.progress});
     }
-    if (has_records && can_resume(before->definition, out.definition)) MOLDAU_TRY(resume(*before, is_widened, out));
+    out.progress.retention_ms = before->progress.retention_ms;
+    out.progress.compacted_ms = before->progress.compacted_ms;
+    out.progress.deleted_ms = before->progress.deleted_ms;
+    if (build.transfer) keep_history(published, out);
+    if (build.resumes) {
+      MOLDAU_TRY(resume(*before, is_widened, out));
+    } else if (has_records && out.definition.plan.key == key_kind::none) {
+      MOLDAU_TRY_ASSIGN(const sql::offset_range range, list_range(admin_, {options_.name, partition_id(0)}));
+      out.progress.rows_begin = out.progress.result_end = out.progress.result_checked = range.end;
+    }
     return out;
+  }
+
+  /// The new definition goes on after the records that the earlier one has read.
+  static void keep_history(const stored_view& before, stored_view& after) {
+    after.definition.begins = before.definition.begins;
+    after.definition.ends = before.definition.ends;
+    after.progress.needs_import = true;
+    after.progress.read = before.progress.read;
+    after.progress.clock_us = before.progress.clock_us;
+    after.progress.caught_up_ms = before.progress.caught_up_ms;
+    after.progress.skipped_records = before.progress.skipped_records;
+    after.progress.expired = before.progress.expired;
+    after.progress.expiring = before.progress.expiring;
+    after.progress.expiring_ms = before.progress.expiring_ms;
   }
 
   result<void> mark_expired_records(stored_view& view) {
@@ -339,6 +432,10 @@ class view_start {
     after.progress.result_end = before.progress.result_end;
     after.progress.result_checked = before.progress.result_checked;
     after.progress.foreign_end = before.progress.foreign_end;
+    after.progress.rows_begin = before.progress.rows_begin;
+    // A later rebuild must know which records the rows have come from.
+    for (auto& [partition, begin] : after.definition.begins)
+      begin = std::min(begin, position_in(before.definition.begins, partition));
     for (std::size_t i = 0; i < after.definition.inputs.size(); ++i) {
       const input_topic& input = after.definition.inputs[i];
       const auto earlier = std::ranges::find(before.definition.inputs, input.name, &input_topic::name);
@@ -355,68 +452,6 @@ class view_start {
       }
     }
     return {};
-  }
-
-  [[nodiscard]] client::new_topic describe_result_topic(const plan& of) const {
-    return {.name = options_.name,
-            .partitions = 1,
-            .configs = {{"cleanup.policy", of.key == key_kind::none ? "delete" : "compact"}}};
-  }
-
-  /// A new topic gets as many replicas as the best-replicated input, unless the brokers' default is higher.
-  result<std::int16_t> choose_replicas(const client::new_topic& wanted, const definition& view) {
-    std::size_t replicas = 1;
-    for (const input_topic& input : view.inputs) {
-      MOLDAU_TRY_ASSIGN(const auto topic, describe_topic(admin_, input.name));
-      if (!topic || topic->partitions.empty()) continue;
-      // A partition has more replicas while it is moved.
-      const auto count = [](const client::described_partition& one) { return one.replicas.size(); };
-      replicas = std::max(replicas, count(*std::ranges::min_element(topic->partitions, {}, count)));
-    }
-    if (replicas == 1) return wanted.replication_factor;
-    MOLDAU_TRY_ASSIGN(const auto outcomes, admin_.create_topics({wanted}, /*validate_only=*/true).get());
-    const auto& by_default = outcomes.at(wanted.name);
-    if (by_default && std::cmp_greater_equal(by_default->replication_factor, replicas))
-      return wanted.replication_factor;
-    return static_cast<std::int16_t>(replicas);
-  }
-
-  /// An existing topic needs no right to create topics. An empty one gets the wanted policy, because the consumer of a
-  /// sink creates a missing topic with the brokers' defaults.
-  result<client::described_topic> ensure_topic(client::new_topic wanted, const definition* view,
-                                               bool is_empty = false) {
-    MOLDAU_TRY_ASSIGN(auto topic, describe_topic(admin_, wanted.name));
-    if (!topic) {
-      if (view != nullptr) {
-        MOLDAU_TRY_ASSIGN(wanted.replication_factor, choose_replicas(wanted, *view));
-      }
-      MOLDAU_TRY_ASSIGN(const auto outcomes, admin_.create_topics({wanted}).get());
-      const auto& made = outcomes.at(wanted.name);
-      if (!made && made.error().code != errc::topic_already_exists) {
-        return fail(made.error().code,
-                    fmt::format("the topic '{}' can't be created: {}", wanted.name, made.error().message));
-      }
-      MOLDAU_TRY_ASSIGN(topic, describe_topic(admin_, wanted.name));
-      if (!topic) return fail(errc::leader_not_available, fmt::format("the topic '{}' isn't ready yet", wanted.name));
-      if (made) return *topic;
-    }
-    const auto policy = wanted.configs.find("cleanup.policy");
-    if (policy == wanted.configs.end()) return *topic;
-    MOLDAU_TRY_ASSIGN(const auto configs, read_topic_configs(admin_, wanted.name));
-    if (std::ssize(topic->partitions) >= wanted.partitions &&
-        (configs.empty() || configs.at(policy->first) == policy->second)) {
-      return *topic;
-    }
-    if (is_empty) {
-      const client::config_resource resource{.name = wanted.name};
-      const client::config_change change{.name = policy->first, .value = policy->second};
-      MOLDAU_TRY_ASSIGN(const auto outcomes, admin_.alter_configs({{resource, {change}}}).get());
-      if (outcomes.at(resource)) return *topic;
-    }
-    return fail(errc::invalid_request,
-                fmt::format("the view's topic '{0}' needs cleanup.policy={1}{2}\n  run 'moldau topic alter {0} -c "
-                            "cleanup.policy={1}', and restart the view",
-                            wanted.name, policy->second, wanted.partitions > 1 ? " and three partitions" : ""));
   }
 
   result<client::producer> fence_former_owner() const {
@@ -437,6 +472,7 @@ class view_start {
 
   result<void> claim(client::producer& producer, progress& last) {
     last.owner = options_.owner;
+    if (last.compacted_ms == 0) last.compacted_ms = options_.loop.wall_ms();
     const std::string text = write_progress(last);
     auto transaction = producer.begin_transaction();
     if (!transaction) return std::unexpected(classify_transaction_error(transaction.error()));

@@ -1,76 +1,8 @@
-#include <cmath>
-
+#include "sql/views/operators/accumulator.hpp"
 #include "sql/views/operators/bag.hpp"
-#include "sql/views/operators/exact_sum.hpp"
-#include "sql/views/operators/operator.hpp"
-#include "sql/views/sort_key.hpp"
 
 namespace moldau::views {
 namespace {
-
-__int128_t read_signed(std::string_view content) {
-  switch (content.size()) {
-    case 1:
-      return sql::read_fixed_cell<std::int8_t>(content);
-    case 2:
-      return sql::read_fixed_cell<std::int16_t>(content);
-    case 4:
-      return sql::read_fixed_cell<std::int32_t>(content);
-    case 8:
-      return sql::read_fixed_cell<std::int64_t>(content);
-    default:
-      return sql::read_fixed_cell<__int128_t>(content);
-  }
-}
-
-/// One call's state in one group.
-struct accumulator {
-  /// Of the arguments that aren't null.
-  std::int64_t count = 0;
-  __int128_t sum = 0;
-  exact_sum float_sum = {};
-  /// A sort key with the argument as its payload.
-  std::string first = {};
-
-  void add_to_sum(__int128_t number, std::int64_t weight) {
-    constexpr __int128_t limit = __int128_t{10'000'000'000'000'000'000U} * 10'000'000'000'000'000'000U;
-    const bool is_product_too_large = weight != 1 && (number < 0 ? -number : number) > limit / std::abs(weight);
-    if (is_product_too_large || __builtin_add_overflow(sum, number * weight, &sum) || sum >= limit || sum <= -limit)
-      throw error{errc::invalid_record, "a sum has more than 38 digits"};
-  }
-
-  void append_to(std::string& to, call_kind kind) const {
-    sql::append_varint(to, static_cast<std::uint64_t>(count));
-    if (kind == call_kind::sum || kind == call_kind::average) sql::append_fixed_cell(to, sum);
-    if (kind == call_kind::float_sum || kind == call_kind::float_average) float_sum.append_to(to);
-    if (kind == call_kind::first) sql::append_cell(to, first);
-  }
-
-  void take_from(std::string_view& from, call_kind kind) {
-    count = static_cast<std::int64_t>(sql::take_varint(from));
-    if (kind == call_kind::sum || kind == call_kind::average) sum = read_signed(sql::take_cell(from).value());
-    if (kind == call_kind::float_sum || kind == call_kind::float_average) float_sum.take_from(from);
-    if (kind == call_kind::first) first = sql::take_cell(from).value();
-  }
-
-  void append_result(std::string& to, const aggregate_call& call) const {
-    if (call.kind == call_kind::count || call.kind == call_kind::count_rows) return sql::append_fixed_cell(to, count);
-    if (count == 0) return sql::append_cell(to, std::nullopt);
-    switch (call.kind) {
-      case call_kind::sum:
-        return sql::append_fixed_cell(to, sum);
-      case call_kind::average:
-        return sql::append_fixed_cell(
-            to, static_cast<double>(static_cast<long double>(sum) / (count * std::pow(10.0L, call.scale))));
-      case call_kind::float_sum:
-        return sql::append_fixed_cell(to, float_sum.round());
-      case call_kind::float_average:
-        return sql::append_fixed_cell(to, float_sum.round() / static_cast<double>(count));
-      default:
-        return sql::append_cell(to, sorted_payload(first));
-    }
-  }
-};
 
 /// A group's value is its number of rows and its accumulators. Distinct values have a count under a key of their own.
 /// Unless the input only grows, `first` keeps all candidates in a bag, for the time when the first one is removed.
@@ -85,7 +17,7 @@ class aggregate_operator final : public row_operator {
     cell_count_ = types.size();
     for (std::size_t i = 0; i < self_.calls.size(); ++i) {
       const aggregate_call& call = self_.calls[i];
-      sql::append_varint(call_prefixes_.emplace_back(setup.state_prefix('v')), i);
+      call_prefixes_.push_back(call_prefix(setup, i));
       sort_types_.push_back(call.kind == call_kind::first ? find_sort_type(types.at(call.order.column)) : std::nullopt);
     }
   }
@@ -95,6 +27,8 @@ class aggregate_operator final : public row_operator {
     for (std::size_t group = 0; group < groups.size(); ++group)
       update_group(context, groups.key(group), groups.rows(group), out);
   }
+
+  void import_state(const import_context& from) override { import_groups(from); }
 
  private:
   void update_group(const step_context& context, std::string_view key, std::span<const weighted_row> rows,
@@ -118,6 +52,7 @@ class aggregate_operator final : public row_operator {
     }
     check_count(row_count);
     for (std::size_t i = 0; i < accumulators_.size(); ++i) {
+      if (accumulators_[i].count == accumulator::unknown) continue;
       if (self_.calls[i].kind == call_kind::first) {
         update_first(context, i, key, rows);
       } else {

@@ -39,9 +39,11 @@ class bag {
   /// Call it after the last change.
   void save();
 
- private:
+  [[nodiscard]] bool is_spread() const { return is_spread_; }
+  /// The state's key of an entry of a spread bag.
   [[nodiscard]] std::string entry_key(std::string_view entry) const;
 
+ private:
   state& stored_;
   std::string key_;
   std::int64_t size_ = 0;

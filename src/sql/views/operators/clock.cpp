@@ -1,7 +1,7 @@
 #include <algorithm>
 
 #include "sql/views/errors.hpp"
-#include "sql/views/operators/operator.hpp"
+#include "sql/views/operators/import.hpp"
 #include "sql/views/sort_key.hpp"
 
 namespace moldau::views {
@@ -53,6 +53,19 @@ class clock_operator final : public row_operator {
     std::string value;
     sql::append_cell(value, position.bound);
     context.stored.put(position_key_, value.append(position.horizon));
+  }
+
+  void import_state(const import_context& from) override {
+    const std::string prefix = from.old_setup.state_prefix('c');
+    from.for_each_page(prefix, [&](std::span<const import_context::entry> page) {
+      for (const auto& [key, value] : page) {
+        const std::string whole = prefix + key;
+        std::string row;
+        sql::append_cell(row, read_signed_key(sort_key_of(whole).substr(prefix.size())));
+        std::string_view count = value;
+        from.feed(0, row.append(sorted_payload(whole)), static_cast<std::int64_t>(sql::take_varint(count)));
+      }
+    });
   }
 
  private:

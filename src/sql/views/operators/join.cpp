@@ -1,7 +1,7 @@
 #include <algorithm>
 
 #include "sql/views/operators/bag.hpp"
-#include "sql/views/operators/operator.hpp"
+#include "sql/views/operators/import.hpp"
 #include "sql/views/sort_key.hpp"
 
 namespace moldau::views {
@@ -34,6 +34,11 @@ class join_operator final : public row_operator {
         join_group(to, groups.key(group), left, right);
       }
     }
+  }
+
+  void import_state(const import_context& from) override {
+    if (from.how.is_stored[1]) from.feed_bags(1, from.old_setup.state_prefix('r'));
+    if (from.how.is_stored[0]) from.feed_bags(0, from.old_setup.state_prefix('l'));
   }
 
  private:

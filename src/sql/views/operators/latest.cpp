@@ -1,7 +1,7 @@
 #include <algorithm>
 
 #include "sql/query/latest_rules.hpp"
-#include "sql/views/operators/operator.hpp"
+#include "sql/views/operators/import.hpp"
 
 namespace moldau::views {
 namespace {
@@ -49,6 +49,7 @@ class latest_operator final : public row_operator {
       if (record.input != source_) continue;
       key_version version{{record.partition, record.offset, record.timestamp_ms}};
       if (record.kind == input_record::effect::row) version.row = record.row;
+      if (version.row && !record.unchanged.empty()) version.row = complete_row(context, record, truncation);
       if (record.kind != input_record::effect::truncation) {
         replace(context, record.key, version, truncation, out);
       } else if (version.is_later_truncation(truncation)) {
@@ -58,11 +59,64 @@ class latest_operator final : public row_operator {
     }
   }
 
+  void import_state(const import_context& from) override {
+    std::optional<sql::record_place> truncation;
+    if (auto known = from.old_state.get(from.old_setup.state_prefix('t'))) {
+      const std::string value(*known);
+      from.step.stored.put(truncation_key_, value);
+      truncation = key_version::take(*known = value);
+    }
+    const row_converter converter(from.setup.engine, from.old_setup.self().types, from.setup.self().types, 0,
+                                  from.how.cells);
+    from.for_each_page(from.old_setup.state_prefix('k'), [&](std::span<const import_context::entry> page) {
+      row_batch rows;
+      for (const auto& [key, versions] : page) {
+        for (std::string_view rest = versions; !rest.empty();) {
+          if (const sql::cell_content row = key_version::take(rest).row) rows.add(*row, 1);
+        }
+      }
+      rows = converter.convert(std::move(rows));
+      row_batch out;
+      std::size_t next = 0;
+      for (const auto& [key, versions] : page) {
+        versions_.clear();
+        for (std::string_view rest = versions; !rest.empty();) {
+          key_version version = key_version::take(rest);
+          if (version.row) version.row = rows.row(next++);
+          version.append_to(versions_);
+        }
+        from.step.stored.put(keys_prefix_ + key, versions_);
+        emit_change(std::nullopt, find_current_row(versions_, truncation), out);
+      }
+      from.emit(std::move(out));
+    });
+  }
+
  private:
   static void emit_change(sql::cell_content before, sql::cell_content after, row_batch& out) {
     if (before == after) return;
     if (before) out.add(*before, -1);
     if (after) out.add(*after, 1);
+  }
+
+  /// PostgreSQL leaves an unchanged large value out of an update. The result is valid until the next call.
+  std::string_view complete_row(const step_context& context, const input_record& record,
+                                const std::optional<sql::record_place>& truncation) {
+    key_.assign(keys_prefix_).append(record.key);
+    sql::cell_content before = find_current_row(context.stored.get(key_).value_or(""), truncation);
+    if (!before) {
+      throw error{errc::invalid_record,
+                  "the update lacks a large value, and the row's earlier event is gone; set REPLICA IDENTITY FULL on "
+                  "the source's table, take a new snapshot, and replace the view with a higher view.revision"};
+    }
+    completed_.clear();
+    std::string_view rest = record.row;
+    for (std::size_t i = 0; !rest.empty(); ++i) {
+      const sql::cell_content earlier = sql::take_cell(*before);
+      const sql::cell_content own = sql::take_cell(rest);
+      sql::append_cell(completed_, std::ranges::binary_search(record.unchanged, i) ? earlier : own);
+    }
+    return completed_;
   }
 
   void replace(const step_context& context, std::string_view key, const key_version& version,
@@ -98,6 +152,7 @@ class latest_operator final : public row_operator {
   std::string truncation_key_;
   std::string key_;
   std::string versions_;
+  std::string completed_;
 };
 
 }  // namespace

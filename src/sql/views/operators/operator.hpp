@@ -28,11 +28,15 @@ struct step_context {
   void check_size(const row_batch& produced) const;
 };
 
+struct import_context;
+
 /// Turns the changes of a node's inputs into the changes of its rows. An input never both adds and removes one row.
 class row_operator {
  public:
   virtual ~row_operator() = default;
   virtual void step(const step_context& context, std::span<const row_batch* const> inputs, row_batch& out) = 0;
+  /// Takes over the state of an earlier plan's node, and passes on the rows that it gives. See state_transfer.hpp.
+  virtual void import_state(const import_context&) {}
 };
 
 /// The parts from which an operator is made. All of them outlive it.

@@ -1,6 +1,6 @@
 #include "sql/views/errors.hpp"
 #include "sql/views/operators/bag.hpp"
-#include "sql/views/operators/operator.hpp"
+#include "sql/views/operators/import.hpp"
 
 namespace moldau::views {
 namespace {
@@ -31,6 +31,14 @@ class recompute_operator final : public row_operator {
       std::vector<row_batch> results = compute(context, loaded, end - first);
       for (std::size_t i = 0; i < results.size(); ++i) replace_result(context, groups.key(first + i), results[i], out);
       first = end;
+    }
+  }
+
+  void import_state(const import_context& from) override {
+    for (std::size_t i = 0; i < self_.inputs.size(); ++i) {
+      std::string prefix = from.old_setup.state_prefix('i');
+      sql::append_varint(prefix, i);
+      if (from.how.is_stored[i]) from.feed_bags(i, prefix);
     }
   }
 

@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "sql/views/operators/bag.hpp"
-#include "sql/views/operators/operator.hpp"
+#include "sql/views/operators/import.hpp"
 #include "sql/views/sort_key.hpp"
 
 namespace moldau::views {
@@ -67,6 +67,10 @@ class top_operator final : public row_operator {
     const grouped_rows groups(inputs, self_.key_count);
     for (std::size_t group = 0; group < groups.size(); ++group)
       update_group(groups.key(group), groups.rows(group), context, out);
+  }
+
+  void import_state(const import_context& from) override {
+    for (const char part : {'o', 'r'}) from.feed_bags(0, from.old_setup.state_prefix(part), /*has_sort_keys=*/true);
   }
 
  private:

@@ -63,6 +63,24 @@ void check_modifiers(const syntax_tree& modifiers) {
   }
 }
 
+/// Turns `coalesce(a, now()) > b` into a `CASE`, so that one side of a comparison has only the clock.
+void split_coalesce(const sql_syntax& syntax, syntax_tree& comparison) {
+  if (text_of(comparison, "class") != "COMPARISON") return;
+  for (const char* const side : {"left", "right"}) {
+    if (text_of(comparison.at(side), "type") != "OPERATOR_COALESCE") continue;
+    const syntax_tree choices = comparison[side].at("children");
+    if (choices.size() != 2 || uses_clock(choices[0]) || !uses_clock(choices[1])) continue;
+    syntax_tree split = syntax.parse_expression("CASE WHEN NULL IS NOT NULL THEN NULL ELSE NULL END");
+    split["alias"] = std::exchange(comparison["alias"], "");
+    syntax_tree& check = split.at("case_checks").at(0);
+    check.at("when_expr").at("children").at(0) = choices[0];
+    (check.at("then_expr") = comparison)[side] = choices[0];
+    (split.at("else_expr") = comparison)[side] = choices[1];
+    comparison = std::move(split);
+    return;
+  }
+}
+
 }  // namespace
 
 void check_query(const sql_syntax& syntax, const syntax_tree& query) {
@@ -96,6 +114,10 @@ void replace_clock(const sql_syntax& syntax, syntax_tree& query, std::string_vie
     marked["alias"] = part.at("alias");
     part = std::move(marked);
     return false;
+  });
+  visit_objects(query, [&](syntax_tree& part) {
+    if (now == clock_marker) split_coalesce(syntax, part);
+    return true;
   });
   // It would turn the marker's failure into a null.
   if (has_object(query,

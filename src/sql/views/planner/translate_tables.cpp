@@ -37,8 +37,9 @@ std::optional<std::size_t> find_column(const std::vector<sql::column>& columns, 
 column_list find_primary_key(const bound_input& input, const std::set<std::size_t>& used) {
   const std::vector<sql::column>& columns = input.table->columns();
   const auto key = find_column(columns, "_key");
-  if (input.input.mode == input_mode::records || !key || !find_column(columns, "_operation") ||
-      columns[*key].kind == sql::type_kind::bytes)
+  const bool is_captured =
+      find_column(columns, "_operation") || (input.input.request.is_plain_name && find_column(columns, "_headers"));
+  if (input.input.mode == input_mode::records || !key || !is_captured || columns[*key].kind == sql::type_kind::bytes)
     return {};
   column_list fields;
   for (const sql::column& part : columns[*key].children) {

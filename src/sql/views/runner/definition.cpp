@@ -7,7 +7,9 @@
 
 #include "sql/query/topic_catalog.hpp"
 #include "sql/query/topic_table.hpp"
+#include "sql/query/view_table.hpp"
 #include "sql/views/runner/input_windows.hpp"
+#include "sql/views/runner/wider_types.hpp"
 
 namespace moldau::views {
 namespace {
@@ -30,15 +32,36 @@ std::string explain_missing_columns(const sql::topic_table::definition& topic) {
 
 /// Notes an empty topic, which may be the reason why a query can't be planned.
 struct observed_catalog final : sql::catalog {
-  explicit observed_catalog(sql::read_options options) : topics(std::move(options)) {}
+  observed_catalog(sql::read_options options, const definition* before, bool keeps)
+      : topics(std::move(options)), earlier(before), keeps_columns(keeps) {}
 
   result<std::vector<std::string>> list_tables() override { return topics.list_tables(); }
   /// The planner refuses other names as files.
   bool is_table_name(const std::string& name) const override { return topics.is_table_name(name); }
   result<std::shared_ptr<const sql::table>> open(const sql::table_request& request) override {
-    auto table = topics.open(request);
+    auto table = open_topic(request);
     if (table && lacks_columns(source_of(**table))) empty_topic_note = explain_missing_columns(source_of(**table));
     return table ? show_key_fields(*table) : table;
+  }
+
+  result<std::shared_ptr<const sql::table>> open_topic(sql::table_request request) {
+    const auto find_earlier = [&]() -> std::optional<std::size_t> {
+      for (std::size_t i = 0; earlier != nullptr && i < earlier->inputs.size(); ++i) {
+        const sql::table_request& known = earlier->plan.inputs[i].request;
+        if (known.name == request.name && known.is_plain_name == request.is_plain_name &&
+            known.key_type == request.key_type && known.value_type == request.value_type)
+          return i;
+      }
+      return std::nullopt;
+    };
+    const std::optional<std::size_t> index = find_earlier();
+    if (index && !earlier->inputs[*index].is_view && earlier->plan.inputs[*index].mode == input_mode::records)
+      request.is_plain_name = false;
+    MOLDAU_TRY_ASSIGN(const auto table, topics.open(request));
+    if (!index || !keeps_columns || !request.columns.empty()) return table;
+    sql::topic_table::definition topic = source_of(*table);
+    topic.layout = std::make_shared<sql::topic_layout>(widen_layout(*earlier->inputs[*index].layout, *topic.layout));
+    return std::make_shared<sql::topic_table>(std::move(topic));
   }
 
   /// The planner finds a captured table's primary key in the children of `_key`, also if that is JSON in text.
@@ -52,6 +75,8 @@ struct observed_catalog final : sql::catalog {
   }
 
   sql::topic_catalog topics;
+  const definition* earlier;
+  bool keeps_columns;
   std::string empty_topic_note;
 };
 
@@ -127,21 +152,24 @@ bool mentions_name(std::string_view text, std::string_view name) {
 }
 
 result<definition> define_view(sql::read_options options, client::admin& admin, const view_query& query,
-                               std::int64_t now_ms, const std::stop_token& stop) {
+                               std::int64_t now_ms, const std::stop_token& stop, const definition* earlier,
+                               bool keeps_columns) {
   options.key_type = query.key_type;
   options.value_type = query.value_type;
   options.samples_all = query.samples_all;
   options.skips_bad_records = true;
   const warning_handler warn = options.on_warning;
-  observed_catalog tables(std::move(options));
+  observed_catalog tables(std::move(options), earlier, keeps_columns);
   tables.topics.begin_statement({.stop = stop});
   auto planned = plan_view(tables, query.text, query.time_zone, warn);
   if (!planned && planned.error().code == errc::invalid_request && !tables.empty_topic_note.empty())
     return fail(errc::unknown_topic_or_partition, planned.error().message + "\n  " + tables.empty_topic_note);
+  if (!planned)
+    planned.error().message += sql::explain_missing_operation(planned.error().message, tables.topics.seen_columns());
   definition out{.query = query, .created_ms = now_ms};
   MOLDAU_TRY_ASSIGN(out.plan, std::move(planned));
   for (const view_input& input : out.plan.inputs) {
-    MOLDAU_TRY_ASSIGN(const auto table, tables.topics.open(input.request));
+    MOLDAU_TRY_ASSIGN(const auto table, tables.open_topic(input.request));
     const sql::topic_table::definition& topic = source_of(*table);
     // `SELECT *` would never get the fields.
     if (lacks_columns(topic) && input.columns.size() == topic.layout->columns.size())
@@ -159,22 +187,25 @@ result<definition> define_view(sql::read_options options, client::admin& admin, 
   const std::vector<std::int64_t> windows_ms = find_input_windows_ms(out);
   for (std::size_t i = 0; i < out.inputs.size(); ++i) out.inputs[i].window_ms = windows_ms[i];
   for (const view_input& input : out.plan.inputs) {
-    MOLDAU_TRY_ASSIGN(const auto table, tables.topics.open(input.request));
+    MOLDAU_TRY_ASSIGN(const auto table, tables.open_topic(input.request));
     MOLDAU_TRY(check_migrations(*table, input, query.text, warn));
-    const bool has_changes = std::ranges::count(source_of(*table).layout->sources, sql::column_source::operation) > 0;
-    if (has_changes && input.mode == input_mode::records && input.request.is_plain_name && !out.plan.is_stateless &&
-        !mentions_name(query.text, "_operation")) {
-      warn(
-          fmt::format("'{0}' has a row for each change of its table, including updates and deletes; write "
-                      "latest('{0}') for the table's current rows, or topic('{0}') if you mean the changes",
-                      source_of(*table).ranges.front().partition.topic));
-    }
   }
   return out;
 }
 
 progress initial_progress(const definition& of) {
-  return {.read = of.begins, .clock_us = of.created_ms * 1000, .caught_up_ms = of.created_ms};
+  // The input views may not have reached the time of the creation, so their first cut sets the clock.
+  const bool has_own_clock = std::ranges::none_of(of.inputs, &input_topic::is_view);
+  return {.read = of.begins, .clock_us = has_own_clock ? of.created_ms * 1000 : 0, .caught_up_ms = of.created_ms};
+}
+
+bool reads_events_by_name(const definition& of) {
+  for (std::size_t i = 0; i < of.inputs.size(); ++i) {
+    if (of.plan.inputs[i].request.is_plain_name &&
+        std::ranges::contains(of.inputs[i].layout->sources, sql::column_source::operation))
+      return true;
+  }
+  return false;
 }
 
 std::vector<std::string> list_used_fields(const definition& of, std::size_t input) {
@@ -206,12 +237,6 @@ bool can_resume(const definition& before, const definition& after) {
 result<void> check_replacement(const std::string& view, const definition& before, const definition& after) {
   const std::string remedy = fmt::format(
       "give the new view another name, or first run DROP MATERIALIZED VIEW {} DELETE TOPIC", sql::quote_name(view));
-  if (before.plan.key == key_kind::none && !can_resume(before, after)) {
-    return fail(errc::invalid_request,
-                fmt::format("the view '{}' can't be replaced, because its records have no key by which to correct "
-                            "them; {}",
-                            view, remedy));
-  }
   if (describe_key(before.plan) == describe_key(after.plan)) return {};
   return fail(errc::invalid_request, fmt::format("the key of the view '{}' is {}, but the new query's is {}; {}", view,
                                                  describe_key(before.plan), describe_key(after.plan), remedy));

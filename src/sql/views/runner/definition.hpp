@@ -65,14 +65,20 @@ struct progress {
   offset result_checked{0};
   /// For a view without a key: the end of the last such record.
   offset foreign_end{0};
+  /// For a view without a key: the records before this offset are those of an earlier query, and are deleted.
+  offset rows_begin{0};
   /// The next offset of each partition.
   positions read = {};
   /// The value of `now()`.
   std::int64_t clock_us = 0;
-  /// The view has read all records that existed at this time.
+  /// The view has read all records that its own inputs had at this time.
   std::int64_t caught_up_ms = 0;
   /// Whether it has reached the definition's ends.
   bool is_loaded = false;
+  /// Whether the positions lie between two cuts of the inputs. The result's topic is then still at the earlier one.
+  bool is_partial = false;
+  /// Whether it has yet to take over the previous definition's state, which is that of `read`.
+  bool needs_import = false;
   std::uint64_t skipped_records = 0;
   std::uint64_t state_bytes = 0;
   /// The run of a task that has started the view last.
@@ -82,15 +88,27 @@ struct progress {
   positions expired = {};
   positions expiring = {};
   std::int64_t expiring_ms = 0;
+  /// The retention that a view without a key has given its topic; 0 if it has given none.
+  std::int64_t retention_ms = 0;
+  /// The last time at which the view has had its state compacted.
+  std::int64_t compacted_ms = 0;
+  /// The time of the result's last tombstone, until a later record has closed that segment. Otherwise 0.
+  std::int64_t deleted_ms = 0;
 };
 
 /// Infers the inputs' columns, and plans the query. The types and the sampling of `options` are those of `query`.
+/// `earlier` is a definition of the same query: a name that it reads as all of its records keeps that meaning. With
+/// `keeps_columns`, the inputs also keep their columns, and their types only get wider.
 ///
 /// Errors: those of `plan_view`; `unknown_topic_or_partition` also if an input has no columns because it is empty, and
 /// `invalid_request` if the query names a column that a captured table has lost.
 [[nodiscard]] result<definition> define_view(sql::read_options options, client::admin& admin, const view_query& query,
-                                             std::int64_t now_ms, const std::stop_token& stop);
+                                             std::int64_t now_ms, const std::stop_token& stop,
+                                             const definition* earlier = nullptr, bool keeps_columns = false);
 [[nodiscard]] progress initial_progress(const definition& of);
+
+/// Whether the view reads the events of a captured table by its plain name, which in a new view gives its rows.
+[[nodiscard]] bool reads_events_by_name(const definition& of);
 
 /// The records' fields that the query reads from the input with this index.
 [[nodiscard]] std::vector<std::string> list_used_fields(const definition& of, std::size_t input);

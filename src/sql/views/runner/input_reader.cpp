@@ -14,6 +14,17 @@ namespace {
 
 /// A gap in the offsets may also be a transaction's marker, so a quick restart is never suspected.
 constexpr std::int64_t suspect_pause_min_ms = 60'000;
+constexpr std::size_t step_records_max = 16'384;
+constexpr std::size_t step_input_bytes_max = std::size_t{8} << 20U;
+/// A record without a value takes memory too.
+constexpr std::size_t record_overhead_bytes = 64;
+
+std::size_t count_within(const record_slice& slice, const positions& limits) {
+  const auto limit = limits.empty() ? limits.end() : limits.find(slice.partition());
+  if (limit == limits.end()) return slice.records.size();
+  const auto end = std::ranges::lower_bound(slice.records, limit->second, {}, &record_view::offset);
+  return static_cast<std::size_t>(end - slice.records.begin());
+}
 
 std::unexpected<error> lost_input(const std::string& cause) {
   return fail(errc::invalid_request,
@@ -38,6 +49,8 @@ result<void> input_reader::check_pause() {
     if (const auto retention_ms = tombstone_retention_ms(configs); retention_ms && pause_ms > *retention_ms)
       state.purged_before_ms = now_ms - std::max(*retention_ms, suspect_pause_min_ms);
     last_records_.clear();
+    for (const record_slice& slice : queue_)
+      last_records_[slice.partition()] = {slice.records.back().offset + 1, slice.records.back().timestamp_ms};
   }
   return {};
 }
@@ -76,17 +89,20 @@ result<positions> input_reader::find_ends() {
     MOLDAU_TRY(consumer_->assign(std::move(starts)).stopped_by(stop_).get());
     assigned_ = partitions.size();
     last_records_.clear();
+    queue_.clear();
+    queued_bytes_ = 0;
   }
   return list_offsets(admin_, partitions, client::offset_spec::latest(), client::isolation::read_committed);
 }
 
-result<std::vector<client::record_batch>> input_reader::poll(std::chrono::milliseconds timeout) {
+result<void> input_reader::fetch(std::chrono::milliseconds timeout, const positions& limits) {
   if (!consumer_) {
     std::mutex unshared;
     std::unique_lock lock(unshared);
     std::condition_variable_any().wait_for(lock, stop_, timeout, [] { return false; });
-    return std::vector<client::record_batch>();
+    return {};
   }
+  MOLDAU_TRY(limit_queue(limits));
   auto polled = consumer_->poll(timeout).stopped_by(stop_).get();
   if (!polled) {
     MOLDAU_TRY(explain_lost_position(polled.error()));
@@ -94,15 +110,72 @@ result<std::vector<client::record_batch>> input_reader::poll(std::chrono::millis
   }
   MOLDAU_TRY(check_pause());
   for (const client::record_batch& batch : polled->batches) {
+    if (batch.size() == 0) continue;
+    record_slice slice{batch, batch.records()};
     const auto purged_before_ms = topics_.at(batch.topic()).purged_before_ms;
-    if (!purged_before_ms) continue;
-    const topic_partition partition{batch.topic(), batch.partition()};
     for (const record_view& record : batch) {
-      MOLDAU_TRY(check_gap(partition, record.offset, *purged_before_ms));
-      last_records_[partition] = {record.offset + 1, record.timestamp_ms};
+      slice.size_bytes += record_overhead_bytes + record.value.value_or(bytes_view()).size();
+      if (!purged_before_ms) continue;
+      MOLDAU_TRY(check_gap(slice.partition(), record.offset, *purged_before_ms));
+      last_records_[slice.partition()] = {record.offset + 1, record.timestamp_ms};
+    }
+    fetched_records_ += batch.size();
+    fetched_bytes_ += slice.size_bytes;
+    queued_bytes_ += slice.size_bytes;
+    queue_.push_back(std::move(slice));
+  }
+  return {};
+}
+
+result<void> input_reader::limit_queue(const positions& limits) {
+  std::set<topic_partition> beyond;
+  if (queued_bytes_ > step_input_bytes_max) {
+    for (const record_slice& slice : queue_) {
+      if (count_within(slice, limits) < slice.records.size()) beyond.insert(slice.partition());
     }
   }
-  return std::move(polled->batches);
+  if (beyond == paused_) return {};
+  std::vector<topic_partition> resumed;
+  std::ranges::set_difference(paused_, beyond, std::back_inserter(resumed));
+  paused_ = std::move(beyond);
+  MOLDAU_TRY(consumer_->resume(std::move(resumed)).stopped_by(stop_).get());
+  return consumer_->pause({paused_.begin(), paused_.end()}).stopped_by(stop_).get();
+}
+
+bool input_reader::has_records(const positions& limits) const {
+  return std::ranges::any_of(queue_, [&](const record_slice& slice) { return count_within(slice, limits) > 0; });
+}
+
+bool input_reader::has_full_step() const {
+  return fetched_records_ >= step_records_max || fetched_bytes_ >= step_input_bytes_max;
+}
+
+result<bool> input_reader::has_fetched(const positions& ends) {
+  for (const auto& [partition, end] : ends) {
+    MOLDAU_TRY_ASSIGN(const offset position, consumer_->position(partition).stopped_by(stop_).get());
+    if (position < end) return false;
+  }
+  return true;
+}
+
+std::vector<record_slice> input_reader::take(const positions& limits) {
+  std::vector<record_slice> out;
+  fetched_records_ = fetched_bytes_ = queued_bytes_ = 0;
+  for (record_slice& slice : std::exchange(queue_, {})) {
+    const std::size_t count = count_within(slice, limits);
+    if (count > 0) out.push_back({slice.batch, slice.records.first(count)});
+    if (count == slice.records.size()) continue;
+    slice.records = slice.records.subspan(count);
+    queued_bytes_ += slice.size_bytes;
+    queue_.push_back(std::move(slice));
+  }
+  return out;
+}
+
+positions input_reader::select(const positions& all) const {
+  positions out = all;
+  std::erase_if(out, [&](const auto& place) { return !topics_.contains(place.first.topic); });
+  return out;
 }
 
 result<void> input_reader::check_gap(const topic_partition& partition, offset next, std::int64_t purged_before_ms) {
@@ -133,14 +206,14 @@ result<void> input_reader::explain_lost_position(const error& why) {
 result<bool> input_reader::has_reached(const positions& ends) {
   bool is_reached = true;
   for (const auto& [partition, end] : ends) {
-    const auto topic = topics_.find(partition.topic);
-    if (topic == topics_.end()) continue;
     offset& read = progress_.read.at(partition);
     if (read >= end) continue;
-    MOLDAU_TRY_ASSIGN(const offset position, consumer_->position(partition).stopped_by(stop_).get());
-    if (const auto purged_before_ms = topic->second.purged_before_ms)
-      MOLDAU_TRY(check_gap(partition, position, *purged_before_ms));
-    read = std::max(read, position);
+    MOLDAU_TRY_ASSIGN(offset next, consumer_->position(partition).stopped_by(stop_).get());
+    if (const auto purged_before_ms = topics_.at(partition.topic).purged_before_ms)
+      MOLDAU_TRY(check_gap(partition, next, *purged_before_ms));
+    if (const auto queued = std::ranges::find(queue_, partition, &record_slice::partition); queued != queue_.end())
+      next = queued->records.front().offset;
+    read = std::max(read, std::min(next, end));
     is_reached &= read >= end;
   }
   for (auto& [name, state] : topics_) {

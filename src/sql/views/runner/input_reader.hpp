@@ -1,9 +1,12 @@
 #pragma once
 
 #include <chrono>
+#include <deque>
 #include <functional>
 #include <map>
 #include <optional>
+#include <set>
+#include <span>
 #include <stop_token>
 #include <string>
 #include <vector>
@@ -12,6 +15,16 @@
 #include "sql/views/runner/definition.hpp"
 
 namespace moldau::views {
+
+/// Adjacent records of a batch, which keeps them alive.
+struct record_slice {
+  client::record_batch batch;
+  std::span<const record_view> records;
+  /// Of the whole batch's values.
+  std::size_t size_bytes = 0;
+
+  [[nodiscard]] topic_partition partition() const { return {batch.topic(), batch.partition()}; }
+};
 
 /// Reads the committed records of all partitions of some inputs. It fails rather than leave a record out.
 class input_reader {
@@ -24,14 +37,24 @@ class input_reader {
   void add_topic(const input_topic& topic, bool needs_tombstones);
   [[nodiscard]] result<void> start(client::consumer_options options);
 
-  /// It only waits for the timeout if there are no topics.
-  [[nodiscard]] result<std::vector<client::record_batch>> poll(std::chrono::milliseconds timeout);
+  // Records from a partition's limit on stay queued. A partition without a limit is free.
 
-  // The remaining calls need all polled records to be processed.
+  /// Adds records to the queue. It only waits for the timeout if there are no topics.
+  [[nodiscard]] result<void> fetch(std::chrono::milliseconds timeout, const positions& limits);
+  [[nodiscard]] bool has_records(const positions& limits) const;
+  /// Whether enough for one step has arrived since the last `take`.
+  [[nodiscard]] bool has_full_step() const;
+  /// Whether all records before these ends are queued or taken.
+  [[nodiscard]] result<bool> has_fetched(const positions& ends);
+  [[nodiscard]] std::vector<record_slice> take(const positions& limits);
+  /// This reader's part of the positions.
+  [[nodiscard]] positions select(const positions& all) const;
+
+  // The remaining calls need all taken records to be processed.
 
   /// Also starts to read added partitions.
   [[nodiscard]] result<positions> find_ends();
-  /// Moves the positions past markers and aborted records. `ends` may have other readers' partitions too.
+  /// Moves the positions past markers and aborted records, but not past `ends`, which are of this reader's partitions.
   [[nodiscard]] result<bool> has_reached(const positions& ends);
 
  private:
@@ -50,6 +73,8 @@ class input_reader {
   /// Sets `purged_before_ms` if the view hasn't caught up for longer than a topic keeps its tombstones.
   [[nodiscard]] result<void> check_pause();
   [[nodiscard]] result<void> check_gap(const topic_partition& partition, offset next, std::int64_t purged_before_ms);
+  /// Stops fetching the partitions that are far beyond their limits.
+  [[nodiscard]] result<void> limit_queue(const positions& limits);
   [[nodiscard]] result<void> explain_lost_position(const error& why);
 
   client::admin& admin_;
@@ -60,6 +85,11 @@ class input_reader {
   std::map<std::string, topic_state, std::less<>> topics_;
   std::optional<client::consumer> consumer_;
   std::size_t assigned_ = 0;
+  std::deque<record_slice> queue_;
+  std::size_t queued_bytes_ = 0;
+  std::size_t fetched_records_ = 0;
+  std::size_t fetched_bytes_ = 0;
+  std::set<topic_partition> paused_;
   /// Only for topics with `purged_before_ms`.
   std::map<topic_partition, last_record> last_records_;
 };

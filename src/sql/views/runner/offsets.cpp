@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <nlohmann/json.hpp>
 
 #include "moldau/connect/config.hpp"
 
@@ -79,6 +80,21 @@ std::optional<std::int64_t> tombstone_retention_ms(const std::map<std::string, s
   if (configs.empty()) return default_ms;
   if (!configs.at("cleanup.policy").contains("compact")) return std::nullopt;
   return connect::detail::parse<std::int64_t>(configs.at("delete.retention.ms")).value_or(default_ms);
+}
+
+nlohmann::json write_positions(const positions& from) {
+  auto out = nlohmann::json::object();
+  for (const auto& [partition, at] : from) out[partition.topic][partition.partition.value()] = at.value();
+  return out;
+}
+
+positions read_positions(const nlohmann::json& from) {
+  positions out;
+  for (const auto& [topic, offsets] : from.items()) {
+    for (std::int32_t i = 0; i < std::ssize(offsets); ++i)
+      out[{topic, partition_id(i)}] = offset(offsets.at(i).get<std::int64_t>());
+  }
+  return out;
 }
 
 offset position_in(const positions& all, const topic_partition& partition) {

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <map>
+#include <nlohmann/json_fwd.hpp>
 #include <optional>
 #include <string>
 #include <vector>
@@ -29,6 +30,11 @@ using positions = std::map<topic_partition, offset>;
                                                                             const std::string& name);
 /// The time after which compaction may remove a tombstone; nothing if the topic isn't compacted.
 [[nodiscard]] std::optional<std::int64_t> tombstone_retention_ms(const std::map<std::string, std::string>& configs);
+
+/// An object with a list of offsets for each topic.
+[[nodiscard]] nlohmann::json write_positions(const positions& from);
+/// Throws `nlohmann::json::exception`.
+[[nodiscard]] positions read_positions(const nlohmann::json& from);
 
 /// 0 for a partition that `all` lacks.
 [[nodiscard]] offset position_in(const positions& all, const topic_partition& partition);

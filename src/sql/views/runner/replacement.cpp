@@ -6,8 +6,11 @@
 
 #include "sql/query/partition_reader.hpp"
 #include "sql/query/view_status.hpp"
+#include "sql/views/lineage.hpp"
+#include "sql/views/runner/cut.hpp"
 #include "sql/views/runner/input_windows.hpp"
 #include "sql/views/runner/query_spelling.hpp"
+#include "sql/views/runner/wider_types.hpp"
 
 namespace moldau::views {
 namespace {
@@ -57,7 +60,7 @@ result<bool> has_lookup_changed(client::admin& admin, const definition& of, cons
 }
 
 result<std::string> find_input_loss(sql::read_context& context, client::admin& admin, const stored_view& before,
-                                    const definition& after, std::size_t index) {
+                                    std::int64_t now_ms, std::size_t index) {
   const input_topic& input = before.definition.inputs[index];
   MOLDAU_TRY_ASSIGN(const auto topic, describe_topic(admin, input.name));
   if (!topic || topic->id != input.id)
@@ -70,7 +73,7 @@ result<std::string> find_input_loss(sql::read_context& context, client::admin& a
   const bool may_have_gaps =
       before.definition.plan.inputs[index].mode == input_mode::records && tombstone_retention_ms(configs);
   for (const auto& [partition, begin] : begins) {
-    const sql::offset_range counted{partition, find_needed_begin(before, partition, after.created_ms),
+    const sql::offset_range counted{partition, find_needed_begin(before, partition, now_ms),
                                     position_in(before.progress.read, partition)};
     if (counted.size() == 0) continue;
     if (begin > counted.begin) return fmt::format("retention has removed records of '{}' that it has read", input.name);
@@ -101,7 +104,71 @@ result<void> check_cycle(sql::read_context& context, client::admin& admin, const
   return {};
 }
 
+named_plan name_input_columns(const definition& of) {
+  named_plan out{of.plan, {}};
+  for (std::size_t i = 0; i < of.inputs.size(); ++i) {
+    std::vector<std::string>& names = out.input_columns.emplace_back();
+    for (const std::size_t index : of.plan.inputs[i].columns) names.push_back(of.inputs[i].layout->columns[index].name);
+  }
+  return out;
+}
+
+/// Whether both read the same topic in the same way, and the new types hold the earlier values.
+bool is_same_input(const definition& before, const definition& after, std::size_t index) {
+  if (before.inputs[index].id != after.inputs[index].id ||
+      before.plan.inputs[index].mode != after.plan.inputs[index].mode) {
+    return false;
+  }
+  const std::vector<sql::column>& columns = after.inputs[index].layout->columns;
+  return std::ranges::all_of(before.plan.inputs[index].columns, [&](std::size_t used) {
+    const sql::column& was = before.inputs[index].layout->columns[used];
+    const auto now = std::ranges::find(columns, was.name, &sql::column::name);
+    return now == columns.end() || sql::type_text(widen_column(was, *now)) == sql::type_text(*now);
+  });
+}
+
+std::optional<state_transfer> match_definitions(const definition& before, const definition& after) {
+  view_query settings = after.query;
+  settings.text = before.query.text;
+  settings.samples_all = before.query.samples_all;
+  if (settings != before.query || before.plan.key == key_kind::none || after.plan.key == key_kind::none ||
+      before.inputs.size() != after.inputs.size()) {
+    return std::nullopt;
+  }
+  for (std::size_t i = 0; i < before.inputs.size(); ++i) {
+    if (!is_same_input(before, after, i)) return std::nullopt;
+  }
+  return plan_transfer(name_input_columns(before), name_input_columns(after), before.query.text == after.query.text);
+}
+
+/// Whether two filters differ only in the columns that they have. A new column is then null in the earlier rows.
+bool has_same_rows(const definition& before, const definition& after) {
+  if (!before.plan.is_stateless || !after.plan.is_stateless || before.inputs.size() != 1 || after.inputs.size() != 1 ||
+      before.inputs[0].id != after.inputs[0].id || before.query.time_zone != after.query.time_zone) {
+    return false;
+  }
+  const auto trace_result = [](const definition& of) {
+    const std::vector<node> nodes = read_nodes(of.plan.operators);
+    return trace_lineage(nodes, nodes.size() - 1, name_input_columns(of).input_columns);
+  };
+  const auto known = trace_result(before);
+  const auto wanted = trace_result(after);
+  if (!known || !wanted || known->rows != wanted->rows) return false;
+  for (std::size_t i = 0; i < after.plan.columns.size(); ++i) {
+    const auto& columns = before.plan.columns;
+    const auto old = std::ranges::find(columns, after.plan.columns[i].name, &view_column::name);
+    if (old != columns.end() && known->cells.at(static_cast<std::size_t>(old - columns.begin())) != wanted->cells.at(i))
+      return false;
+  }
+  return true;
+}
+
 }  // namespace
+
+std::optional<state_transfer> find_transfer(const stored_view& before, const definition& after) {
+  if (!before.progress.is_loaded || is_ahead(after.begins, before.progress.read)) return std::nullopt;
+  return match_definitions(before.definition, after);
+}
 
 result<start_kind> choose_start(client::admin& admin, const std::optional<stored_view>& stored,
                                 const view_request& request) {
@@ -126,17 +193,18 @@ result<void> keep_stored_spelling(client::admin& admin, const std::optional<stor
 }
 
 result<std::string> find_loss(sql::read_context& context, client::admin& admin, const stored_view& before,
-                              const definition& after, bool has_records) {
+                              std::int64_t now_ms, const std::set<std::string>& ignored) {
   const plan& old_plan = before.definition.plan;
-  // A view without a key keeps its rows, and a first load has published none.
-  if (old_plan.key == key_kind::none ? old_plan.is_stateless || !has_records : !before.progress.is_loaded) return "";
+  // A first load has published no row with a key.
+  if (old_plan.key != key_kind::none && !before.progress.is_loaded) return "";
   for (std::size_t i = 0; i < old_plan.inputs.size(); ++i) {
+    if (ignored.contains(before.definition.inputs[i].name)) continue;
     if (old_plan.inputs[i].mode == input_mode::lookup) {
       MOLDAU_TRY_ASSIGN(const bool has_changed,
                         has_lookup_changed(admin, before.definition, before.definition.inputs[i]));
       if (has_changed) return "it would join its old records with today's rows of lookup()";
     }
-    MOLDAU_TRY_ASSIGN(std::string loss, find_input_loss(context, admin, before, after, i));
+    MOLDAU_TRY_ASSIGN(std::string loss, find_input_loss(context, admin, before, now_ms, i));
     if (!loss.empty()) return loss;
   }
   return "";
@@ -154,16 +222,28 @@ std::string explain_discarding(const stored_view& of) {
       discard_property, of.definition.created_ms);
 }
 
-result<bool> check_build(sql::read_context& context, client::admin& admin, const std::optional<stored_view>& stored,
-                         const view_request& request, const definition& planned) {
+result<checked_build> check_build(sql::read_context& context, client::admin& admin,
+                                  const std::optional<stored_view>& stored, const view_request& request,
+                                  const definition& planned) {
   MOLDAU_TRY_ASSIGN(const bool has_records, check_result_topic(admin, request.name, stored));
   MOLDAU_TRY(check_cycle(context, admin, request.name, planned));
-  if (!stored) return has_records;
+  if (!stored) return checked_build{has_records};
   const stored_view& before = stored->published();
   if (has_records) MOLDAU_TRY(check_replacement(request.name, before.definition, planned));
-  if (accepts_loss(*stored, request)) return has_records;
-  MOLDAU_TRY_ASSIGN(const std::string loss, find_loss(context, admin, before, planned, has_records));
-  if (loss.empty()) return has_records;
+  const bool has_key = before.definition.plan.key != key_kind::none;
+  const bool has_new_input = !request.replaced_inputs.empty();
+  if (!has_key && has_records && !has_new_input && can_resume(before.definition, planned))
+    return checked_build{.has_records = true, .resumes = true};
+  if (accepts_loss(*stored, request) || (!has_key && !has_records)) return checked_build{has_records};
+  MOLDAU_TRY_ASSIGN(const std::string loss,
+                    find_loss(context, admin, before, planned.created_ms, request.replaced_inputs));
+  if (loss.empty()) return checked_build{has_records};
+  if (!has_key && !has_new_input && has_same_rows(before.definition, planned))
+    return checked_build{.has_records = true, .resumes = true};
+  // Otherwise the same query is built again only to be rid of its state.
+  const bool wants_state = request.widens_types || !has_records || planned.query.text != before.definition.query.text;
+  if (auto transfer = wants_state && !has_new_input ? find_transfer(before, planned) : std::nullopt)
+    return checked_build{has_records, std::move(transfer)};
   return fail(
       errc::invalid_request,
       fmt::format("a rebuild of the view '{}' would lose its history, because {}\n  It keeps its state with its "

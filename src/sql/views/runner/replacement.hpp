@@ -2,9 +2,11 @@
 
 #include <cstdint>
 #include <optional>
+#include <set>
 #include <string>
 
 #include "sql/views/runner/stored_view.hpp"
+#include "sql/views/state_transfer.hpp"
 
 /// Decides whether a view is built again, and refuses a rebuild that would do harm. `CREATE`, `apply` and the worker
 /// all use these functions.
@@ -21,6 +23,10 @@ struct view_request {
   /// The `created_ms` of the definition whose history the user gives up. So that consent holds for one rebuild of one
   /// view, however long it stays in a file.
   std::int64_t discarded_ms = 0;
+  /// Whether the worker asks for the build, because a value needs wider types.
+  bool widens_types = false;
+  /// The input views that have written all of their rows anew. Their earlier rows are no loss.
+  std::set<std::string> replaced_inputs = {};
 };
 
 enum class start_kind : std::uint8_t {
@@ -37,18 +43,30 @@ enum class start_kind : std::uint8_t {
 [[nodiscard]] result<void> keep_stored_spelling(client::admin& admin, const std::optional<stored_view>& stored,
                                                 view_query& query);
 
-/// The reason why `after` can't compute again what `before` has counted; empty if it can.
+/// The reason why a rebuild at this time can't compute again what `before` has counted; empty if it can.
 [[nodiscard]] result<std::string> find_loss(sql::read_context& context, client::admin& admin, const stored_view& before,
-                                            const definition& after, bool has_records);
+                                            std::int64_t now_ms, const std::set<std::string>& ignored = {});
 [[nodiscard]] bool accepts_loss(const stored_view& stored, const view_request& request);
 /// Begins with "To", and tells how to accept a loss.
 [[nodiscard]] std::string explain_discarding(const stored_view& of);
 
-/// Refuses another's topic, another key, a cycle of views, and a loss that the request doesn't accept. Returns whether
-/// the view's topic has records. Errors: `invalid_request`, with the remedy.
-[[nodiscard]] result<bool> check_build(sql::read_context& context, client::admin& admin,
-                                       const std::optional<stored_view>& stored, const view_request& request,
-                                       const definition& planned);
+/// Nothing if `after` can't start from the state of `before`, or an input has lost records that `before` hasn't read.
+[[nodiscard]] std::optional<state_transfer> find_transfer(const stored_view& before, const definition& after);
+
+struct checked_build {
+  /// Whether the view's topic has records.
+  bool has_records = false;
+  /// Set if the new definition starts from the earlier state, because the inputs lack its history.
+  std::optional<state_transfer> transfer = {};
+  /// For a view without a key: whether it keeps its records, and goes on after them. Otherwise they are deleted.
+  bool resumes = false;
+};
+
+/// Refuses another's topic, another key, a cycle of views, and a loss that the request doesn't accept. Errors:
+/// `invalid_request`, with the remedy.
+[[nodiscard]] result<checked_build> check_build(sql::read_context& context, client::admin& admin,
+                                                const std::optional<stored_view>& stored, const view_request& request,
+                                                const definition& planned);
 
 /// Refuses a dead letter topic that is a view's. `topic` may be empty.
 [[nodiscard]] result<void> check_dead_letter_topic(client::admin& admin, const std::string& topic);

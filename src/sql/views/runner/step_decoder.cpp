@@ -52,25 +52,28 @@ step_decoder::step_decoder(const definition& of) : definition_(of) {
   for (std::size_t i = 0; i < of.inputs.size(); ++i) {
     const view_input& input = of.plan.inputs.at(i);
     const sql::topic_layout& layout = *of.inputs[i].layout;
-    inputs_.push_back(
-        {.rows = {layout, {.columns = input.columns, .is_current_table = input.mode != input_mode::records}},
-         .keys = sql::row_key_reader(layout),
-         .values = records::reader(layout.values)});
+    inputs_.push_back({.rows = {layout,
+                                {.columns = input.columns,
+                                 .is_current_table = input.mode != input_mode::records,
+                                 .notes_unchanged = true}},
+                       .keys = sql::row_key_reader(layout),
+                       .values = records::reader(layout.values)});
   }
 }
 
-result<void> step_decoder::decode(std::span<const client::record_batch> batches) {
+result<void> step_decoder::decode(std::span<const record_slice> slices) {
   records_.clear();
   changes_.clear();
   row_indexes_.clear();
   decoded_keys_.clear();
+  unchanged_cells_.clear();
   for (input_decoder& input : inputs_) input.rows.clear();
-  for (const client::record_batch& batch : batches) {
+  for (const auto& [batch, part, size_bytes] : slices) {
     std::vector<std::size_t> readers;
     for (std::size_t i = 0; i < inputs_.size(); ++i) {
       if (definition_.inputs[i].name == batch.topic()) readers.push_back(i);
     }
-    for (const record_view& record : batch) MOLDAU_TRY(add_record(batch, record, readers));
+    for (const record_view& record : part) MOLDAU_TRY(add_record(batch, record, readers));
   }
   for (input_decoder& input : inputs_) {
     input.encoded.clear();
@@ -86,6 +89,11 @@ result<void> step_decoder::add_record(const client::record_batch& batch, const r
                                       std::span<const std::size_t> inputs) {
   step_record& added = records_.emplace_back(step_record{.batch = &batch, .record = &record, .begin = changes_.size()});
   for (const std::size_t input : inputs) {
+    // Another producer's record is none of the input view's rows.
+    if (definition_.inputs[input].is_view && definition_.plan.inputs[input].request.is_plain_name &&
+        !records::find_view_header(record.headers)) {
+      continue;
+    }
     MOLDAU_TRY_ASSIGN(std::string new_type, check_view_columns(input, batch.partition(), record));
     auto done = add_change(input, batch.partition(), record);
     if (!new_type.empty()) {
@@ -98,7 +106,9 @@ result<void> step_decoder::add_record(const client::record_batch& batch, const r
     if (lost != nullptr && is_after_creation(input, batch.partition(), record)) {
       added.fault = explain_lost_column(batch.topic(), lost->name) +
                     "\n  after a rename in PostgreSQL, the same CREATE OR REPLACE MATERIALIZED VIEW is usually enough";
-      added.is_fatal = true;
+      // A star follows the table's columns.
+      added.is_fatal = mentions_name(definition_.query.text, lost->name);
+      added.is_misfit = added.is_valid = !added.is_fatal;
       break;
     }
     if (done) continue;
@@ -166,6 +176,8 @@ result<void> step_decoder::add_change(std::size_t input, partition_id partition,
   if (!is_table || (record.key && record.value)) done = decoder.rows.append(partition, record);
   // The decoder leaves out a delete event.
   if (decoder.rows.size() > index) change.kind = effect::row;
+  if (change.kind == effect::row && !decoder.rows.unchanged_columns().empty())
+    change.unchanged = unchanged_cells_.emplace_back(decoder.rows.unchanged_columns());
   changes_.push_back(change);
   row_indexes_.push_back(index);
   return done;

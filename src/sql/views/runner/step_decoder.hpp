@@ -11,6 +11,7 @@
 #include "sql/query/row_decoder.hpp"
 #include "sql/views/dataflow.hpp"
 #include "sql/views/runner/definition.hpp"
+#include "sql/views/runner/input_reader.hpp"
 
 namespace moldau::views {
 
@@ -40,9 +41,9 @@ class step_decoder {
   /// `of` must outlive the decoder.
   explicit step_decoder(const definition& of);
 
-  /// The results are valid until the next call, and as long as the batches. Errors: those of the registry, and
+  /// The results are valid until the next call, and as long as the slices. Errors: those of the registry, and
   /// `invalid_request` if an input view has lost a column.
-  [[nodiscard]] result<void> decode(std::span<const client::record_batch> batches);
+  [[nodiscard]] result<void> decode(std::span<const record_slice> slices);
   [[nodiscard]] std::span<step_record> records() { return records_; }
   [[nodiscard]] std::span<const input_record> changes() const { return changes_; }
 
@@ -72,6 +73,7 @@ class step_decoder {
   /// For each change that is a row: its index in its input's rows.
   std::vector<std::size_t> row_indexes_;
   std::deque<std::string> decoded_keys_;
+  std::deque<std::vector<std::size_t>> unchanged_cells_;
 };
 
 }  // namespace moldau::views

@@ -15,21 +15,6 @@ using nlohmann::json;
 
 constexpr int stored_format_version = 1;
 
-json write_positions(const positions& from) {
-  json out = json::object();
-  for (const auto& [partition, at] : from) out[partition.topic][partition.partition.value()] = at.value();
-  return out;
-}
-
-positions read_positions(const json& from) {
-  positions out;
-  for (const auto& [topic, offsets] : from.items()) {
-    for (std::int32_t i = 0; i < std::ssize(offsets); ++i)
-      out[{topic, partition_id(i)}] = offset(offsets.at(i).get<std::int64_t>());
-  }
-  return out;
-}
-
 topic_id read_topic_id(const json& from) {
   return topic_id::parse(from.get<std::string>()).value();
 }
@@ -151,16 +136,22 @@ std::string write_progress(const progress& from) {
                     {"result_end", from.result_end.value()},
                     {"result_checked", from.result_checked.value()},
                     {"foreign_end", from.foreign_end.value()},
+                    {"rows_begin", from.rows_begin.value()},
                     {"read", write_positions(from.read)},
                     {"clock_us", from.clock_us},
                     {"caught_up_ms", from.caught_up_ms},
                     {"is_loaded", from.is_loaded},
+                    {"is_partial", from.is_partial},
+                    {"needs_import", from.needs_import},
                     {"skipped_records", from.skipped_records},
                     {"state_bytes", from.state_bytes},
                     {"owner", from.owner},
                     {"expired", write_positions(from.expired)},
                     {"expiring", write_positions(from.expiring)},
-                    {"expiring_ms", from.expiring_ms}};
+                    {"expiring_ms", from.expiring_ms},
+                    {"retention_ms", from.retention_ms},
+                    {"compacted_ms", from.compacted_ms},
+                    {"deleted_ms", from.deleted_ms}};
   return out.dump();
 }
 
@@ -173,16 +164,22 @@ result<progress> read_progress(std::string_view text) {
                     .result_end = offset(from.at("result_end").get<std::int64_t>()),
                     .result_checked = offset(from.at("result_checked").get<std::int64_t>()),
                     .foreign_end = offset(from.at("foreign_end").get<std::int64_t>()),
+                    .rows_begin = offset(from.value("rows_begin", std::int64_t{0})),
                     .read = read_positions(from.at("read")),
                     .clock_us = from.at("clock_us"),
                     .caught_up_ms = from.at("caught_up_ms"),
                     .is_loaded = from.at("is_loaded"),
+                    .is_partial = from.value("is_partial", false),
+                    .needs_import = from.value("needs_import", false),
                     .skipped_records = from.at("skipped_records"),
                     .state_bytes = from.at("state_bytes"),
                     .owner = from.at("owner"),
                     .expired = read_positions(from.at("expired")),
                     .expiring = read_positions(from.at("expiring")),
-                    .expiring_ms = from.at("expiring_ms")};
+                    .expiring_ms = from.at("expiring_ms"),
+                    .retention_ms = from.value("retention_ms", std::int64_t{0}),
+                    .compacted_ms = from.value("compacted_ms", std::int64_t{0}),
+                    .deleted_ms = from.value("deleted_ms", std::int64_t{0})};
   });
 }
 

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <map>
 #include <optional>
 #include <set>
 
@@ -10,26 +11,17 @@
 #include "sql/views/runner/input_windows.hpp"
 #include "sql/views/runner/overwritten_records.hpp"
 #include "sql/views/runner/step_decoder.hpp"
+#include "sql/views/runner/timeline.hpp"
 
 namespace moldau::views {
 namespace {
 
 constexpr std::int64_t commit_interval_ms = 100;
-/// The intervals at which the loop lists its inputs' ends. The clock moves only then.
-constexpr std::int64_t clock_interval_ms = 250;
-constexpr std::int64_t check_interval_ms = 1000;
-/// The longest wait for the end of an input view's commit.
-constexpr std::int64_t commit_delay_max_ms = 60'000;
+/// A view that takes longer to reach the next cut saves its progress meanwhile.
+constexpr std::int64_t partial_commit_interval_ms = 5000;
+constexpr std::size_t unsent_bytes_max = std::size_t{32} << 20U;
 /// The clocks of two workers may differ by this much.
 constexpr std::int64_t clock_skew_max_ms = 60'000;
-constexpr std::size_t step_records_max = 16'384;
-constexpr std::size_t step_input_bytes_max = std::size_t{8} << 20U;
-
-/// The records before these ends include all that existed at this time.
-struct read_target {
-  std::int64_t time_ms = 0;
-  positions ends;
-};
 
 bool needs_smaller_step(const error& why) {
   return why.code == errc::invalid_record || why.code == errc::message_too_large;
@@ -50,35 +42,36 @@ class view_loop {
       : view_(view),
         operators_(operators),
         output_(output),
-        admin_(admin),
         options_(options),
         progress_(std::move(start)),
         committed_(progress_.read),
         decoder_(view),
         overwritten_(view, options.consumer, options.stop),
         streams_(admin, progress_, options.wall_ms, options.stop),
-        lookups_(admin, progress_, options.wall_ms, options.stop) {}
+        lookups_(admin, progress_, options.wall_ms, options.stop),
+        timeline_(view, progress_, streams_, admin, options) {}
 
   result<void> run() {
     auto done = run_until_stopped();
     if (!done && (done.error().code != errc::cancelled || !options_.stop.stop_requested())) return done;
     // An abort would show its records twice to consumers that read uncommitted ones.
-    return has_uncommitted() && open_commits_.empty() ? commit() : result<void>();
+    return has_uncommitted() && timeline_.is_consistent() ? commit() : result<void>();
   }
 
  private:
   result<void> run_until_stopped() {
     MOLDAU_TRY(start());
     while (!options_.stop.stop_requested()) {
-      MOLDAU_TRY_ASSIGN(const auto batches, gather());
-      if (!batches.empty()) {
+      MOLDAU_TRY(timeline_.gather(next_commit_ms_, has_uncommitted() && timeline_.is_consistent()));
+      MOLDAU_TRY(take_first_step());
+      if (const std::vector<record_slice> slices = streams_.take(timeline_.find_limits()); !slices.empty()) {
         MOLDAU_TRY(read_lookups());
-        MOLDAU_TRY(process_whole_commits(batches));
+        MOLDAU_TRY(process(slices));
       }
-      MOLDAU_TRY(close_read_commits());
-      if (options_.steady_ms() >= next_check_ms_) MOLDAU_TRY(check_inputs());
+      if (timeline_.is_check_due()) MOLDAU_TRY(check_inputs());
       MOLDAU_TRY(advance());
       MOLDAU_TRY(commit_if_due());
+      announce();
     }
     return {};
   }
@@ -92,77 +85,22 @@ class view_loop {
         is_only_lookup &= view_.plan.inputs[i].mode == input_mode::lookup;
         needs_tombstones |= view_.plan.inputs[i].mode != input_mode::records;
       }
-      if (topic.is_view && !is_only_lookup && view_.plan.key != key_kind::none) input_views_.insert(topic.name);
       (is_only_lookup ? lookups_ : streams_).add_topic(topic, needs_tombstones);
     }
     MOLDAU_TRY(lookups_.start(options_.consumer));
     MOLDAU_TRY(streams_.start(options_.consumer));
+    MOLDAU_TRY(timeline_.start());
+    needs_first_step_ = !progress_.is_loaded;
     MOLDAU_TRY(read_lookups());
-    if (progress_.is_loaded) return {};
-    target_ = {view_.created_ms, view_.ends};
-    // A count without groups has a row before any record.
-    return move_clock(progress_.clock_us);
+    return take_first_step();
   }
 
-  /// Waits for records. Those that arrive before the next commit make one step, because each step has a fixed cost.
-  result<std::vector<client::record_batch>> gather() {
-    std::vector<client::record_batch> out;
-    std::size_t records = 0;
-    std::size_t bytes = 0;
-    while (true) {
-      const std::int64_t now_ms = options_.steady_ms();
-      const std::int64_t idle_until_ms = target_ ? now_ms + commit_interval_ms : next_check_ms_;
-      const std::int64_t commit_ms =
-          out.empty() && !open_commits_.empty() ? now_ms + commit_interval_ms : next_commit_ms_;
-      const std::int64_t until_ms = !out.empty() || has_uncommitted() ? commit_ms : idle_until_ms;
-      MOLDAU_TRY_ASSIGN(auto polled,
-                        streams_.poll(std::chrono::milliseconds(std::max<std::int64_t>(0, until_ms - now_ms))));
-      for (client::record_batch& batch : polled) {
-        records += batch.size();
-        for (const record_view& record : batch) bytes += record.value.value_or(bytes_view()).size();
-        out.push_back(std::move(batch));
-      }
-      if (out.empty() || records >= step_records_max || bytes >= step_input_bytes_max ||
-          options_.steady_ms() >= next_commit_ms_ || options_.stop.stop_requested()) {
-        return out;
-      }
-    }
-  }
-
-  /// Half of an input view's commit is a state that this view never had, so no commit here may follow it. A
-  /// transaction's marker takes an offset, so a gap shows where such a commit has ended.
-  result<void> process_whole_commits(std::span<const client::record_batch> batches) {
-    if (input_views_.empty()) return process(batches);
-    positions next = progress_.read;
-    std::size_t last_start = batches.size();
-    for (std::size_t i = 0; i < batches.size(); ++i) {
-      if (!input_views_.contains(batches[i].topic())) continue;
-      offset& expected = next.at({batches[i].topic(), batches[i].partition()});
-      for (const record_view& record : batches[i]) {
-        if (record.offset > expected) last_start = i;
-        expected = record.offset + 1;
-      }
-    }
-    if (last_start == batches.size()) return process(batches);
-    MOLDAU_TRY(process(batches.first(last_start)));
-    open_commits_.erase({batches[last_start].topic(), batches[last_start].partition()});
-    MOLDAU_TRY(commit_if_due());
-    return process(batches.subspan(last_start));
-  }
-
-  /// An input view's commit is also complete if only its marker is unread.
-  result<void> close_read_commits() {
-    if (open_commits_.empty()) return {};
-    if (options_.steady_ms() - open_since_ms_ > commit_delay_max_ms) open_commits_.clear();
-    MOLDAU_TRY_ASSIGN(const positions ends,
-                      list_offsets(admin_, {open_commits_.begin(), open_commits_.end()}, client::offset_spec::latest(),
-                                   client::isolation::read_committed));
-    // Aborted records may follow the marker.
-    for (const auto& [partition, end] : ends) {
-      MOLDAU_TRY_ASSIGN(const bool is_reached, streams_.has_reached({{partition, end - 1}}));
-      if (is_reached) open_commits_.erase(partition);
-    }
-    return {};
+  /// A count without groups has a row before any record.
+  result<void> take_first_step() {
+    const auto clock_us = needs_first_step_ ? timeline_.find_first_clock_us() : std::nullopt;
+    if (!clock_us) return {};
+    needs_first_step_ = false;
+    return move_clock(progress_.clock_us != 0 ? progress_.clock_us : *clock_us);
   }
 
   /// A record then finds every row that was in a lookup table before that record was written, unless an open
@@ -172,14 +110,13 @@ class view_loop {
     while (true) {
       MOLDAU_TRY_ASSIGN(const bool is_reached, lookups_.has_reached(ends));
       if (is_reached) return {};
-      MOLDAU_TRY_ASSIGN(const auto batches, lookups_.poll(std::chrono::milliseconds(commit_interval_ms)));
-      MOLDAU_TRY(process(batches));
+      MOLDAU_TRY(lookups_.fetch(std::chrono::milliseconds(commit_interval_ms), {}));
+      MOLDAU_TRY(process(lookups_.take({})));
     }
   }
 
   result<void> check_inputs() {
-    const std::int64_t now_ms = options_.wall_ms();
-    if (const std::int64_t ahead_ms = (progress_.clock_us / 1000) - now_ms;
+    if (const std::int64_t ahead_ms = (progress_.clock_us / 1000) - options_.wall_ms();
         view_.plan.uses_clock && ahead_ms > clock_skew_max_ms) {
       return stop_with(
           {errc::invalid_request,
@@ -189,21 +126,17 @@ class view_loop {
                        ahead_ms / 1000)});
     }
     MOLDAU_TRY(read_lookups());
-    MOLDAU_TRY_ASSIGN(positions ends, streams_.find_ends());
-    // A view that lags keeps its target, or its clock would never move.
-    if (!target_) target_ = {now_ms, std::move(ends)};
-    next_check_ms_ = options_.steady_ms() + (view_.plan.uses_clock ? clock_interval_ms : check_interval_ms);
-    return {};
+    return timeline_.check_ends();
   }
 
   result<void> advance() {
-    if (!target_ || (!progress_.is_loaded && !open_commits_.empty())) return {};
-    MOLDAU_TRY_ASSIGN(const bool is_reached, streams_.has_reached(target_->ends));
-    if (!is_reached) return {};
-    const std::int64_t time_ms = std::exchange(target_, std::nullopt)->time_ms;
-    progress_.caught_up_ms = std::max(progress_.caught_up_ms, time_ms);
-    if (view_.plan.uses_clock && time_ms * 1000 > progress_.clock_us) MOLDAU_TRY(move_clock(time_ms * 1000));
-    if (std::exchange(progress_.is_loaded, true)) return {};
+    MOLDAU_TRY_ASSIGN(const auto clock_us, timeline_.advance());
+    if (!clock_us) return {};
+    if (view_.plan.uses_clock && *clock_us > progress_.clock_us) MOLDAU_TRY(move_clock(*clock_us));
+    const bool has_arrived = timeline_.arrive();
+    if (progress_.is_loaded || count_lag(progress_.read, view_.ends) > 0)
+      return has_arrived && has_uncommitted() ? commit() : result<void>();
+    progress_.is_loaded = true;
     overwritten_.clear();
     return commit();
   }
@@ -221,14 +154,14 @@ class view_loop {
     return move_clock(to_us);
   }
 
-  result<void> process(std::span<const client::record_batch> batches) {
-    for (const client::record_batch& batch : batches) {
-      if (options_.holds_secrets != nullptr && std::ranges::any_of(batch, options_.holds_secrets)) {
+  result<void> process(std::span<const record_slice> slices) {
+    for (const auto& [batch, part, size_bytes] : slices) {
+      if (options_.holds_secrets != nullptr && std::ranges::any_of(part, options_.holds_secrets)) {
         return fail(errc::topic_authorization_failed,
                     fmt::format("'{}' can't be queried here, because its records may hold secrets", batch.topic()));
       }
     }
-    MOLDAU_TRY(decoder_.decode(batches));
+    MOLDAU_TRY(decoder_.decode(slices));
     warn_of_truncations();
     const std::span<step_record> records = decoder_.records();
     for (std::size_t i = 0; i < records.size(); ++i) {
@@ -294,48 +227,75 @@ class view_loop {
         ++progress_.skipped_records;
       }
       if (i + 1 < records.size() && records[i + 1].batch == one.batch) continue;
-      const topic_partition partition{one.batch->topic(), one.batch->partition()};
-      progress_.read.at(partition) = one.record->offset + 1;
-      if (!input_views_.contains(partition.topic)) continue;
-      if (open_commits_.empty()) open_since_ms_ = options_.steady_ms();
-      open_commits_.insert(partition);
+      progress_.read.at({one.batch->topic(), one.batch->partition()}) = one.record->offset + 1;
     }
     records_read_ += records.size();
     MOLDAU_TRY(write(std::move(changes)));
     return commit_if_due();
   }
 
-  result<void> write(std::vector<result_change> changes) {
-    has_changes_ |= !changes.empty();
-    return output_.write(std::move(changes));
+  /// Changes on the way between two cuts would show consumers a result that the query never had.
+  [[nodiscard]] bool holds_changes() const {
+    return timeline_.follows_cuts() && progress_.is_loaded && view_.plan.key != key_kind::none;
   }
 
-  /// A move of the clock that changes no row waits for the next commit, so an idle view writes nothing.
-  [[nodiscard]] bool has_uncommitted() const { return has_changes_ || progress_.read != committed_; }
+  result<void> write(std::vector<result_change> changes) {
+    has_changes_ |= !changes.empty();
+    if (!holds_changes()) return output_.write(std::move(changes));
+    for (result_change& change : changes) {
+      unsent_bytes_ += change.key.size() + (change.value ? change.value->size() : 0);
+      unsent_.insert_or_assign(std::move(change.key), std::move(change.value));
+    }
+    return {};
+  }
+
+  /// A move of the clock that changes no row waits for the next commit, so an idle view commits nothing.
+  [[nodiscard]] bool has_uncommitted() const {
+    return has_changes_ || progress_.read != committed_ || (progress_.is_partial && timeline_.is_consistent());
+  }
 
   result<void> commit_if_due() {
-    const bool is_due = options_.steady_ms() >= next_commit_ms_ && has_uncommitted() && open_commits_.empty();
-    if (is_due || output_.is_full()) MOLDAU_TRY(commit());
+    const bool is_between_cuts = progress_.is_loaded && !timeline_.is_consistent();
+    const std::int64_t now_ms = options_.steady_ms();
+    if (!is_between_cuts || !has_uncommitted()) partial_commit_ms_ = now_ms + partial_commit_interval_ms;
+    const bool is_due = now_ms >= (is_between_cuts ? partial_commit_ms_ : next_commit_ms_) && has_uncommitted();
+    // Only a view with a name has a place for rows that must wait.
+    const bool can_commit = !is_between_cuts || !holds_changes() || !options_.name.empty();
+    if (can_commit && (is_due || output_.is_full() || unsent_bytes_ > unsent_bytes_max)) MOLDAU_TRY(commit());
     return output_.observe(progress_, records_read_);
   }
 
   result<void> commit() {
     next_commit_ms_ = options_.steady_ms() + commit_interval_ms;
+    partial_commit_ms_ = options_.steady_ms() + partial_commit_interval_ms;
     committed_ = progress_.read;
     has_changes_ = false;
-    return output_.commit(progress_);
+    progress_.is_partial = !timeline_.is_consistent();
+    if (holds_changes()) {
+      std::vector<result_change> changes;
+      for (auto& [key, value] : std::exchange(unsent_, {})) changes.push_back({key, std::move(value)});
+      unsent_bytes_ = 0;
+      MOLDAU_TRY(progress_.is_partial ? output_.hold(std::move(changes)) : output_.write(std::move(changes)));
+    }
+    MOLDAU_TRY(output_.commit(progress_));
+    announce();
+    return {};
   }
 
-  /// The view's result then includes everything before the cause.
+  void announce() {
+    if (options_.name.empty() || !progress_.is_loaded || !timeline_.is_consistent() || has_uncommitted()) return;
+    if (cut now = timeline_.current(); now != announced_) output_.announce(announced_ = std::move(now));
+  }
+
+  /// The view's result then includes everything before the cause, or else its inputs' last cut before it.
   result<void> stop_with(error why) {
-    if (has_uncommitted()) MOLDAU_TRY(commit());
+    if (has_uncommitted() && timeline_.is_consistent()) MOLDAU_TRY(commit());
     return std::unexpected(std::move(why));
   }
 
   const definition& view_;
   dataflow& operators_;
   destination& output_;
-  client::admin& admin_;
   const loop_options& options_;
   progress progress_;
   positions committed_;
@@ -344,17 +304,17 @@ class view_loop {
   input_reader streams_;
   /// The topics that are only looked up.
   input_reader lookups_;
-  std::optional<read_target> target_;
+  timeline timeline_;
+  cut announced_;
   std::set<std::string> truncated_topics_;
-  /// The input views whose commits must be read as a whole.
-  std::set<std::string> input_views_;
-  /// Those whose last processed record may not end its commit, and the time since which there has been one.
-  std::set<topic_partition> open_commits_;
-  std::int64_t open_since_ms_ = 0;
+  /// With `holds_changes`: each key's last change since the commit.
+  std::map<std::string, std::optional<std::string>> unsent_;
+  std::size_t unsent_bytes_ = 0;
+  bool needs_first_step_ = false;
   bool has_changes_ = false;
   std::uint64_t records_read_ = 0;
   std::int64_t next_commit_ms_ = 0;
-  std::int64_t next_check_ms_ = 0;
+  std::int64_t partial_commit_ms_ = 0;
 };
 
 }  // namespace

@@ -231,7 +231,7 @@ class view_commands {
     const view_request request = read_view_request(connector.config);
     MOLDAU_TRY_ASSIGN(const start_kind kind, views::choose_start(admin_, stored, request));
     MOLDAU_TRY_ASSIGN(const views::definition target,
-                      kind == start_kind::build  ? plan_build(connector, stored, request)
+                      kind == start_kind::build  ? plan_build(connector, before, stored, request)
                       : kind == start_kind::keep ? plan_continuation(connector, before, stored->definition)
                                                  : plan_continuation(connector, before, stored->previous->definition));
     if (const auto letters = connector.config.find("errors.deadletterqueue.topic.name");
@@ -270,8 +270,12 @@ class view_commands {
     if (revision > 0) connector.config.try_emplace(revision_property, std::to_string(revision));
   }
 
-  result<views::definition> plan_build(view_connector& connector, const std::optional<views::stored_view>& stored,
-                                       const view_request& request) {
+  result<views::definition> plan_build(view_connector& connector, const std::optional<view_connector>& before,
+                                       const std::optional<views::stored_view>& stored, const view_request& request) {
+    // Only the worker plans the name with its earlier meaning, and it makes the same checks.
+    if (stored && stored->definition.query.text == request.query.text &&
+        views::reads_events_by_name(stored->definition))
+      return plan_continuation(connector, before, stored->definition);
     MOLDAU_TRY_ASSIGN(views::definition planned, define(connector.config));
     if (with_.check_rights) MOLDAU_TRY(with_.check_rights(connector.config, planned));
     // An empty topic may come from a sink's consumer, which creates it again after each deletion.
@@ -283,8 +287,21 @@ class view_commands {
                       "choose another name, or delete the topic with its records: moldau topic delete {0}",
                       name_));
     }
-    MOLDAU_TRY(views::check_build(reads_, admin_, stored, request, planned));
-    if (stored) MOLDAU_TRY(check_readers(stored->published().definition.plan, planned.plan));
+    MOLDAU_TRY_ASSIGN(const checked_build build, views::check_build(reads_, admin_, stored, request, planned));
+    if (!stored) return planned;
+    const views::definition& earlier = stored->published().definition;
+    MOLDAU_TRY(check_readers(earlier.plan, planned.plan));
+    if (build.transfer && build.transfer->has_unknown_values) {
+      with_.note(
+          "the view keeps its history, but the inputs no longer have it, so an added aggregate is null for the "
+          "groups that exist already");
+    } else if (build.resumes && earlier.query.text != planned.query.text) {
+      with_.note("the view keeps its rows, but the input no longer has all of them, so an added column is null there");
+    } else if (planned.plan.key == key_kind::none && build.has_records && !build.resumes) {
+      with_.note(
+          "the view deletes its rows and writes all anew, so its consumers and sinks get them again; views that "
+          "read it are built again");
+    }
     return planned;
   }
 
@@ -311,7 +328,7 @@ class view_commands {
     if (!has_certain_types && !kept.query.text.contains('*') && sql::fold_case(kept.query.text).starts_with("select"))
       return;
     const auto fresh = define_quietly(kept.query);
-    if (!fresh) return;
+    if (!fresh || views::reads_events_by_name(kept)) return;
     std::vector<std::string> added;
     for (const views::view_column& column : fresh->plan.columns) {
       const auto known = std::ranges::find(kept.plan.columns, column.name, &views::view_column::name);
@@ -442,8 +459,16 @@ class view_commands {
     for (const auto& [other, connector] : all) {
       if (!may_read_this(other, connector)) continue;
       MOLDAU_TRY_ASSIGN(const auto stored, read_stored(other));
-      if (stored && std::ranges::count(stored->definition.inputs, name_, &views::input_topic::name) > 0)
-        return fail(errc::invalid_request, fmt::format("the view '{}' reads '{}'; drop that one first", other, name_));
+      if (!stored || !std::ranges::contains(stored->definition.inputs, name_, &views::input_topic::name)) continue;
+      if (!statement_.cascades) {
+        return fail(errc::invalid_request,
+                    fmt::format("the view '{}' reads '{}'; drop that one first, or add CASCADE", other, name_));
+      }
+      view_statement of_reader = statement_;
+      of_reader.name = other;
+      // In a diamond, it may have gone with another reader.
+      of_reader.is_conditional = true;
+      MOLDAU_TRY(run_view_statement(with_, std::move(of_reader)));
     }
     if (all.contains(name_)) MOLDAU_TRY(remove_connector(all.at(name_)));
     // A view that was refused for another's topic has no state, and must not delete that topic.

@@ -44,7 +44,8 @@ result<void> check_view_config(const sql::read_options& reading, client::admin& 
   MOLDAU_TRY_ASSIGN(const start_kind kind, choose_start(admin, stored, request));
   if (kind != start_kind::build) return {};
   MOLDAU_TRY(keep_stored_spelling(admin, stored, request.query));
-  const auto planned = define_view(reading, admin, request.query, now_ms, {});
+  const bool is_same = stored && stored->definition.query.text == request.query.text;
+  const auto planned = define_view(reading, admin, request.query, now_ms, {}, is_same ? &stored->definition : nullptr);
   if (planned) {
     MOLDAU_TRY(check_build(reads, admin, stored, request, *planned));
     return {};

@@ -124,9 +124,11 @@ result<view_statement> parse_view_statement(std::string_view text) {
   out.is_conditional = out.kind == drop ? words.take({"if", "exists"}) : words.take({"if", "not", "exists"});
   out.name = words.take_unquoted();
   if (out.kind == drop) {
+    out.cascades = words.take({"cascade"});
     out.deletes_topic = words.take({"delete", "topic"});
+    out.cascades = out.cascades || words.take({"cascade"});
     if (out.name.empty() || !words.rest().empty())
-      return refuse("DROP MATERIALIZED VIEW [IF EXISTS] name [DELETE TOPIC]");
+      return refuse("DROP MATERIALIZED VIEW [IF EXISTS] name [CASCADE] [DELETE TOPIC]");
     return out;
   }
   if (out.kind == explain && !out.name.empty() && words.rest().empty()) return out;
@@ -137,6 +139,34 @@ result<view_statement> parse_view_statement(std::string_view text) {
   }
   out.query = words.rest();
   return out;
+}
+
+result<std::vector<std::map<std::string, std::string>>> read_view_script(std::string_view text) {
+  std::vector<std::map<std::string, std::string>> out;
+  std::string_view other;
+  for (sql_words words(text); !words.rest().empty();) {
+    const char* const begin = words.rest().data();
+    const char* end = begin;
+    for (std::string_view word = words.next(); !word.empty() && word != ";"; word = words.next())
+      end = word.data() + word.size();
+    const std::string_view one(begin, end);
+    sql_words ahead(one);
+    if (const auto verb = take_view_verb(ahead); !verb || verb->kind != view_statement::verb::create) {
+      if (other.empty()) other = one.substr(0, one.find('\n'));
+      continue;
+    }
+    MOLDAU_TRY_ASSIGN(view_statement statement, parse_view_statement(one));
+    if (!statement.column_names.empty())
+      return fail(errc::invalid_request, fmt::format("in a file, name the columns of '{}' with AS", statement.name));
+    statement.properties["view.name"] = statement.name;
+    statement.properties["view.query"] = statement.query;
+    out.push_back(std::move(statement.properties));
+  }
+  if (out.empty() || other.empty()) return out;
+  return fail(errc::invalid_request,
+              fmt::format("a file of views has only CREATE MATERIALIZED VIEW, but this one has '{}'; a time zone is "
+                          "the property view.time.zone",
+                          other));
 }
 
 result<void> translate_ksql(std::string_view text, result<void> outcome) {

@@ -26,6 +26,8 @@ struct view_statement {
   /// `IF EXISTS` or `IF NOT EXISTS`.
   bool is_conditional = false;
   bool deletes_topic = false;
+  /// Whether `DROP` also drops the views that depend on this one.
+  bool cascades = false;
 };
 
 [[nodiscard]] bool is_view_statement(std::string_view text);
@@ -33,6 +35,10 @@ struct view_statement {
 [[nodiscard]] bool sets_time_zone(std::string_view text);
 /// Errors: `invalid_request`, with the statement's grammar.
 [[nodiscard]] result<view_statement> parse_view_statement(std::string_view text);
+
+/// The connector's configuration for each `CREATE MATERIALIZED VIEW` of a script. Nothing if it has no such statement.
+/// Errors: `invalid_request` if it has other statements too, or a wrong one.
+[[nodiscard]] result<std::vector<std::map<std::string, std::string>>> read_view_script(std::string_view text);
 
 /// Adds our spelling to the error of a statement that has ksqlDB's, Flink's or Materialize's.
 [[nodiscard]] result<void> translate_ksql(std::string_view text, result<void> outcome);

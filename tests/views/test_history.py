@@ -1,0 +1,174 @@
+"""A view's history outlives its inputs, a chain can be changed, and a deleted row is erased."""
+
+import os
+import subprocess
+import urllib.request
+from decimal import Decimal
+
+from confluent_kafka.admin import AdminClient, ConfigResource
+from view_cases import ViewTest, row, state_topic, tombstone
+
+from testbed.waiting import wait_until
+
+
+class History(ViewTest):
+    def expire(self, topic, before="end"):
+        self.tool("topic", "delete-records", topic, f"0:{before}")
+
+    def replace(self, name, query):
+        """Returns the statement's notes."""
+        return self.sql(f"CREATE OR REPLACE MATERIALIZED VIEW {name} AS {query}")[1]
+
+    def setting(self, topic, name):
+        admin = AdminClient({"bootstrap.servers": self.broker.bootstrap})
+        configs, = admin.describe_configs([ConfigResource("topic", topic)]).values()
+        return configs.result(60)[name].value
+
+    def test_types_widen_in_place(self):
+        self.send("trips", [row(k="a", km=10, fare={"cents": 100}, tip=None),
+                            row(k="b", km=30, fare={"cents": 1}, tip=None),
+                            row(k="a", km=20, fare={"cents": 100}, tip=None)])
+        self.create("distance", "SELECT k, sum(km) AS km, max(km) AS most, count(DISTINCT km) AS kinds, avg(km) AS mean, "
+                                "arg_min(fare, km).cents AS cents, count(tip) AS tips FROM trips GROUP BY k")
+        self.create("longest", "SELECT k, km FROM trips QUALIFY row_number() OVER (PARTITION BY k ORDER BY km DESC) = 1")
+        self.create("overall", "SELECT sum(km) AS km FROM distance")
+        self.expire("trips")
+        self.send("trips", [row(k="a", km=2.5, fare={"cents": 7, "coupon": "spring"}, tip=1), row(k="a", km=10)])
+        self.expect("distance", [("a", Decimal("42.5"), Decimal("20.0"), 3, Decimal("10.625"), 7, 1),
+                                 ("b", Decimal("30.0"), Decimal("30.0"), 1, Decimal("30.0"), 1, 0)])
+        self.expire("trips")
+        # The only record has fewer digits in one column than the state.
+        self.send("trips", [row(k="b", km=40, fare={"cents": 0.5})])
+        self.expect("longest", [("a", Decimal("20.0")), ("b", Decimal("40.0"))])
+        self.expect("overall", [(Decimal("112.5"),)])
+
+    def test_another_query_keeps_the_state_that_it_shares(self):
+        self.send("sales", [row(day=1, n=1, m=1), row(day=1, n=2, m=1), row(day=2, n=4, m=1)])
+        query = "SELECT day, {} FROM sales WHERE n > 0 GROUP BY day"
+        self.create("daily", query.format("sum(n) AS n"))
+        self.expire("sales", 2)
+        self.assertNotIn("null", self.replace("daily", query.format("count(*) AS c, 2 * sum(n) AS n, avg(n) AS mean")))
+        self.assertEqual(self.current("daily"), [(1, 2, 6, Decimal("1.5")), (2, 1, 8, Decimal("4.0"))])
+        self.assertIn("null for the groups that exist", self.replace(
+            "daily", query.format("max(m) AS m, count(*) AS c, sum(n) AS n")))
+        self.send("sales", [row(day=2, n=8, m=5), row(day=3, n=16, m=6)])
+        self.expect("daily", [(1, None, 2, 3), (2, None, 2, 12), (3, 6, 1, 16)])
+        for other in [query.format("count(*) AS c, sum(n + 1) AS n"), query.format("sum(n) AS n").replace("> 0", "> 1")]:
+            self.assertIn("would lose its history", self.refusal(f"CREATE OR REPLACE MATERIALIZED VIEW daily AS {other}"))
+
+    def test_a_deleted_topic_is_written_again_from_the_state(self):
+        self.send("spent", [row(n=1), row(n=2)])
+        self.create("spending", "SELECT sum(n) AS n FROM spent")
+        self.expire("spent", 1)
+        self.tool("topic", "delete", "spending")
+        self.assertIn("writes it again", self.wait_for_state("spending", "FAILED"))
+        self.replace("spending", "SELECT sum(n) AS n FROM spent")
+        self.assertEqual(self.current("spending"), [(3,)])
+
+    def test_a_filter_keeps_its_rows_as_long_as_its_inputs_do(self):
+        for topic, retention in [("kept", "-1"), ("month", "2592000000"), ("hour", "3600000")]:
+            self.tool("topic", "create", topic, "-c", f"retention.ms={retention}")
+            self.send(topic, [row(n=1)])
+        self.create("all_kept", "SELECT n FROM kept")
+        self.create("both", "SELECT n FROM hour UNION ALL SELECT n FROM month")
+        self.assertEqual([self.setting(name, "retention.ms") for name in ("all_kept", "both")], ["-1", "2592000000"])
+        self.tool("topic", "alter", "hour", "-c", "retention.ms=-1")
+        self.tool("topic", "alter", "all_kept", "-c", "retention.ms=5000000")
+        for name, topic in [("all_kept", "kept"), ("both", "hour")]:
+            self.pause(name)
+            self.send(topic, [row(n=2)])
+            self.resume(name)
+            wait_until("the view runs again", lambda name=name: (2,) in self.current(name))
+        self.assertEqual([self.setting(name, "retention.ms") for name in ("all_kept", "both")], ["5000000", "-1"])
+
+    def test_the_next_view_gets_an_interval(self):
+        self.send("rides", [row(id=1, hours=21), row(id=2, hours=26), row(id=3, hours=-30)])
+        self.create("took", "SELECT id, to_days((sum(hours) // 24)::INT) + to_hours((sum(hours) % 24)::INT) AS took, "
+                            "[INTERVAL '1 year 2 months 0.5 seconds'] AS more FROM rides GROUP BY id")
+        self.create("slowest", "SELECT arg_max(id, took) AS id, min(took) AS least, max(more[1]) AS more FROM took")
+        self.assertEqual(self.current("slowest"), [(2, "-1 day -06:00:00", "1 year 2 months 00:00:00.5")])
+
+    def test_the_first_filter_of_a_chain_is_replaced(self):
+        self.send("clicks", [row(page=page, ms=ms) for page, ms in [("a", 1), ("b", 2), ("bot", 4), ("a", 8)]])
+        self.create("clean", "SELECT page FROM clicks WHERE page <> 'b'")
+        self.create("cleaner", "SELECT upper(page) AS page FROM clean")
+        self.create("report", "SELECT page, count(*) AS n FROM cleaner GROUP BY page")
+        self.assertIn("writes all anew", self.replace("clean", "SELECT page FROM clicks WHERE page <> 'bot'"))
+        self.expect("report", [("A", 2), ("B", 1)])
+        self.assertEqual(self.current("cleaner"), [("A",), ("A",), ("B",)])
+        self.assertEqual([key["page"] for key, _ in self.changes("report")[2:]], ["B", "BOT"])
+
+        self.expire("clicks", 1)
+        self.assertIn("would lose its history", self.refusal(
+            "CREATE OR REPLACE MATERIALIZED VIEW clean AS SELECT page FROM clicks"))
+        self.assertIn("null there", self.replace("clean", "SELECT page, ms FROM clicks WHERE page <> 'bot'"))
+        self.send("clicks", [row(page="b", ms=16)])
+        self.expect("report", [("A", 2), ("B", 2)])
+        self.assertEqual(self.rows("FROM clean"), [("a", None), ("b", None), ("a", None), ("b", 16)])
+
+        self.assertIn("add CASCADE", self.refusal("DROP MATERIALIZED VIEW clean"))
+        self.sql("DROP MATERIALIZED VIEW clean CASCADE DELETE TOPIC")
+        wait_until("all three are gone", lambda: not self.topics() & {"clean", "cleaner", "report", state_topic("report")})
+
+    def test_a_deleted_row_is_erased_from_a_quiet_view(self):
+        quick = ("-c", "cleanup.policy=compact", "-c", "max.compaction.lag.ms=500", "-c", "delete.retention.ms=100")
+        self.tool("topic", "create", "homes", *quick)
+        self.tool("topic", "create", state_topic("homes"), "-p", 3, *quick)
+        self.send("people", [row(1, id=1, street="Secret Street"), row(2, id=2, street="Open Road")])
+        self.create("homes", "SELECT id, max(street) AS street FROM latest('people') GROUP BY id")
+
+        def places(text):
+            def has_text(file):
+                try:
+                    return text in file.read_bytes()
+                except OSError:
+                    return False
+
+            topics = [topic for topic, partitions in [("homes", 1), (state_topic("homes"), 3)] if any(
+                text in (one.key() or b"") + (one.value() or b"") for one in self.receive(topic, partitions))]
+            return topics + ["files"] * any(map(has_text, (self.state / "homes").rglob("*")))
+
+        wait_until("the row is everywhere", lambda: len(places(b"Secret")) == 3, details=lambda: places(b"Secret"))
+        self.send("people", [tombstone(1)])
+        wait_until("the row is nowhere", lambda: not places(b"Secret"), details=lambda: places(b"Secret"))
+        self.assertEqual(self.current("homes"), [(2, "Open Road")])
+        self.assertEqual(self.setting(state_topic("homes"), "max.compaction.lag.ms"), "500")
+
+    def test_a_folder_of_sql_files_is_applied(self):
+        self.send("visits", [row(page="a;"), row(page="b")])
+        folder = self.folder / "models"
+        folder.mkdir()
+        (folder / "migration.sql").write_text("CREATE TABLE other (id int);")
+        script = ("-- Two views.\nCREATE MATERIALIZED VIEW top AS SELECT max(n) AS n FROM visited;\n"
+                  "CREATE OR REPLACE MATERIALIZED VIEW visited WITH ('errors.tolerance' = 'all') AS\n"
+                  "SELECT count(*) * {} AS n FROM visits WHERE page = 'a;' -- end\n")
+        for name in ("top", "visited"):
+            self.addCleanup(self.worker.ask, "DELETE", f"/connectors/{name}")
+
+        def run(verb):
+            return subprocess.run([os.environ["MOLDAU_BIN"], verb, folder], env=self.environment, capture_output=True,
+                                  text=True, timeout=120, check=False)
+
+        for factor in (1, 2):
+            (folder / "views.sql").write_text(script.format(factor))
+            self.assertIn("visited", run("diff").stdout)
+            applied = run("apply")
+            self.assertEqual(applied.returncode, 0, applied.stderr)
+            self.expect("top", [(factor,)])
+        self.assertNotIn("visited", run("diff").stdout)
+        (folder / "views.sql").write_text(script.format(2) + "; SET TimeZone = 'Asia/Tokyo'")
+        self.assertRegex(run("apply").stderr, "views.sql: .*SET TimeZone")
+
+    def test_a_view_has_metrics_for_its_lag_and_its_state(self):
+        self.send("gauged", [row(n=1)])
+        self.create("gauge", "SELECT sum(n) AS n FROM gauged")
+
+        def read(name):
+            with urllib.request.urlopen(f"http://{self.worker.name}/metrics", timeout=60) as answer:
+                lines = answer.read().decode().splitlines()
+            return next((float(one.split()[-1]) for one in lines
+                         if one.startswith(f'moldau_connect_view_{name}{{connector="gauge"}}')), 0)
+
+        first = wait_until("the view has a time", lambda: read("caught_up_timestamp_seconds"))
+        wait_until("that time moves", lambda: read("caught_up_timestamp_seconds") > first)
+        self.assertGreater(read("state_bytes"), 0)
