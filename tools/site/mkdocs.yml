@@ -145,6 +145,7 @@ nav:
       - reference/streams-behaviour.md
       - reference/streams-operation.md
       - reference/streams-python.md
+      - reference/views.md
       - reference/schema-registry.md
       - Connect worker: reference/connect-worker.md
       - Connectors: [CONNECTORS]
@@ -189,4 +190,5 @@ nav:
       - internals/views.md
       - internals/views-runner.md
       - internals/serving.md
+      - internals/views-chains.md
       - internals/kafka-suite.md
