@@ -252,7 +252,8 @@ class Tables:
             rate = self.by_libpq(what, self.query, statement)
         else:
             took = self.worker.run({**self.access, "connector.class": "io.confluent.connect.jdbc.JdbcSinkConnector",
-                                    "topics": "input-orders", "table.name.format": "public.copy"}, is_done)
+                                    "topics": "input-orders", "table.name.format": "public.copy",
+                                    "insert.mode": "insert"}, is_done)
             rate = self.count / took["seconds"]
         check_output(f"{kind}'s rows, and those equal to the original", f"{self.count}|{self.count}",
                      self.run("SELECT count(*), count(orders.id) FROM copy NATURAL LEFT JOIN orders"))

@@ -1,11 +1,15 @@
-# moldau_connector(name SYSTEM Pkg::target): the plug-in <build>/lib/connectors/<name>.so of every .cpp in this folder,
+# moldau_connector(name SYSTEM Pkg::target): the plug-in <build>/lib/connectors/<name>.so of every .cpp in this folder and its PARTS,
 # and <name>_connector_tests of every .cpp in tests/. SYSTEM names third-party targets; unity.cmake explains COLD and HOT.
 #
 # Only `moldau_connect_library` is visible from outside: two plug-ins, and the worker, may hold different versions of the
 # same thing.
 function(moldau_connector name)
-  cmake_parse_arguments(arg "" "" "SYSTEM;TEST_DEPS;COLD;HOT" ${ARGN})
+  cmake_parse_arguments(arg "" "" "PARTS;SYSTEM;TEST_DEPS;COLD;HOT" ${ARGN})
   file(GLOB sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*.cpp)
+  foreach(part IN LISTS arg_PARTS)
+    file(GLOB more CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/${part}/*.cpp)
+    list(APPEND sources ${more})
+  endforeach()
   set(target moldau_connector_${name})
   # The plug-in, its tests and its fuzz target share one compilation.
   add_library(${target}_code STATIC ${sources})

@@ -13,7 +13,6 @@
 #include "admin/cli/io/io.hpp"
 #include "connect.hpp"
 #include "connect/connector_keys.hpp"
-#include "connect/edition.hpp"
 #include "connect/preview.hpp"
 #include "connect/validation.hpp"
 #include "connect/worker.hpp"
@@ -85,7 +84,10 @@ int check_connector(const cli::connect_arguments& told) {
   for (std::string& folder : stock_folders()) folders.push_back(std::move(folder));
   connect::plugins known(system_loader(), std::move(folders));
   const connect::resolver by = [&](const connect::properties& all) { return resolve(*providers, all); };
-  const auto validation = connect::validate_connector(known, *worker, file->config, by);
+  // A worker waits out an outage, but a check must report it.
+  connect::properties impatient = file->config;
+  impatient.emplace("connection.attempts", "1");
+  const auto validation = connect::validate_connector(known, *worker, impatient, by);
   if (!validation) return refuse_check(check_failed, fmt::format("{}: {}", path, validation.error().message));
   const auto resolved = connect::resolved_config::of(file->config, by);
   if (!resolved) return refuse_check(check_failed, resolved.error().message);
@@ -110,7 +112,7 @@ int check_connector(const cli::connect_arguments& told) {
 
   const auto log = make_stderr_log(log_format::text);
   connect::environment env{.id = {.connector = file->name},
-                           .config = connect::with_edition(*worker, **type, resolved->values()),
+                           .config = resolved->values(),
                            .connector = *type,
                            .known = &known,
                            .worker = &*worker,

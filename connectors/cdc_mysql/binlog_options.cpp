@@ -2,7 +2,7 @@
 
 #include <limits>
 
-#include "core/values/opt_in_settings.hpp"
+#include "core/values/common_settings.hpp"
 
 namespace moldau::connectors::cdc::mysql {
 
@@ -30,7 +30,10 @@ config_definition binlog_keys() {
        choice_key("tinyint1.handling.mode", {"number", "boolean"},
                   "BOOLEAN, which is TINYINT(1), as int8 or as a boolean"),
        choice_key("zero.date.handling.mode", {"replace", "fail"},
-                  "With replace, a date such as 0000-00-00 becomes null, or 1970-01-01 if its column is NOT NULL"),
+                  "With replace, a date such as 0000-00-00 becomes null"),
+       choice_key("cascade.handling.mode", {"fail", "warn"},
+                  "For a foreign key with CASCADE or SET NULL, whose changes the server doesn't log. With fail, a "
+                  "connector without an offset refuses such a table"),
        flag_key("include.schema.changes", true, "Sends DDL statements to the topic that topic.prefix names"),
        flag_key("include.query", false, "Puts the statement that made a change in source.query")});
   return out;
@@ -45,7 +48,7 @@ result<binlog_options> binlog_options::from(const capture_options& common, flavo
                      .has_decimal_unsigned_bigint = !is_set_to(with, "bigint.unsigned.handling.mode", "long"),
                      .has_integer_counters = is_set_to(with, "bigint.unsigned.handling.mode", "adaptive"),
                      .has_tiny_booleans = is_set_to(with, "tinyint1.handling.mode", "boolean"),
-                     .keeps_types = with.flag(values::opt_in::typed_values),
+                     .keeps_types = values::common::is_on(with, values::common::typed_values),
                      .replaces_zero_dates = is_set_to(with, "zero.date.handling.mode", "replace"),
                      .starts_at_oldest_file = is_set_to(with, "snapshot.mode", "never")};
   if (is_set_to(with, "snapshot.locking.mode", "extended")) out.locking = locking_mode::extended;

@@ -27,15 +27,26 @@ bool remove_entry(std::string& entries, const std::string& entry) {
   return at != std::string::npos;
 }
 
-}  // namespace
-
-void warn_of_cascade(const capture_setup& setup, const table_id& table) {
-  setup.warn("Table " + table.text() +
-             " has a foreign key with CASCADE or SET NULL. InnoDB doesn't log the changes that this makes, so they get "
-             "no records");
+std::string dropped_table_entry(const table_id& table) {
+  return former_column_entry(table, "");
 }
 
-result<void> warn_of_cascades(const capture_setup& setup, const query_function& query, const table_id* only) {
+std::string describe_cascade(const table_id& table) {
+  return "The table " + table.text() +
+         " has a foreign key with CASCADE or SET NULL. InnoDB doesn't log the changes that this makes, so they get no "
+         "records";
+}
+
+void warn_of_cascade(const capture_setup& setup, const table_id& table) {
+  if (setup.note != nullptr) setup.note->warn("cascades of " + table.text(), describe_cascade(table));
+}
+
+result<std::vector<table_id>> find_cascades(const capture_setup& setup, const query_function& query,
+                                            const table_id* only) {
+  std::vector<table_id> out;
+  // MySQL 9.6 and later log these changes, unless InnoDB is told to make them.
+  MOLDAU_TRY_ASSIGN(const query_rows native, query("SHOW GLOBAL VARIABLES LIKE 'innodb_native_foreign_keys'"));
+  if (!native.empty() && native[0].at(1) == "OFF") return out;
   MOLDAU_TRY_ASSIGN(
       const query_rows rows,
       query("SELECT DISTINCT CONSTRAINT_SCHEMA, TABLE_NAME FROM information_schema.REFERENTIAL_CONSTRAINTS WHERE "
@@ -46,9 +57,27 @@ result<void> warn_of_cascades(const capture_setup& setup, const query_function& 
   for (const query_row& row : rows) {
     const table_id table{row.at(0).value_or(""), row.at(1).value_or("")};
     MOLDAU_TRY_ASSIGN(const bool is_captured, captures_table(setup.options, table));
-    if (is_captured) warn_of_cascade(setup, table);
+    if (is_captured) out.push_back(table);
   }
+  return out;
+}
+
+}  // namespace
+
+result<void> warn_of_cascades(const capture_setup& setup, const query_function& query, const table_id* only) {
+  MOLDAU_TRY_ASSIGN(const std::vector<table_id> tables, find_cascades(setup, query, only));
+  for (const table_id& one : tables) warn_of_cascade(setup, one);
   return {};
+}
+
+result<void> refuse_cascades(const capture_setup& setup, const query_function& query) {
+  const bool reads_log = setup.options.snapshot != snapshot_mode::initial_only;
+  if (!reads_log || is_set_to(setup.options.all, "cascade.handling.mode", "warn")) return {};
+  MOLDAU_TRY_ASSIGN(const std::vector<table_id> tables, find_cascades(setup, query, nullptr));
+  if (tables.empty()) return {};
+  return fatal(describe_cascade(tables.front()) +
+               ", and a copy would keep the rows. Let the application change those rows itself, leave the table out "
+               "with table.exclude.list, or accept the gap with cascade.handling.mode=warn");
 }
 
 migration_watcher::migration_watcher(const capture_setup& setup, const value& offset, record_writer& to)
@@ -80,8 +109,17 @@ result<void> migration_watcher::observe_lost_tables(const statement& parsed) con
 void migration_watcher::observe(const statement& parsed, const table_id& table, record_writer& to) {
   if (setup_.options.is_signal_table(table)) return;
   if (parsed.kind == statement_kind::drop_table) {
+    if (!former_columns_.contains(dropped_table_entry(table))) former_columns_ += dropped_table_entry(table);
+    store_state(to);
     setup_.report_stale_copies(table.text(), "is gone, and they keep its rows");
     return setup_.warn("The table " + table.text() + " was dropped, and its rows get no delete");
+  }
+  const bool is_created_again = parsed.kind == statement_kind::create_table &&
+                                (remove_entry(former_columns_, dropped_table_entry(table)) || parsed.discards_existing);
+  if (is_created_again && !setup_.options.skips('t') && report_migration(setup_, table, "was created again", false)) {
+    store_state(to);
+    if (setup_.note != nullptr) setup_.note->warn("copies of " + table.text(), "");
+    return to.observer().request_snapshot({.table = table.text(), .is_marked_as_resent = true, .truncates = true});
   }
   if (parsed.kind == statement_kind::truncate_table || parsed.discards_existing) {
     setup_.warn("The table " + table.text() + (parsed.discards_existing ? " was replaced" : " was truncated") +
@@ -109,8 +147,7 @@ void migration_watcher::observe(const statement& parsed, const table_id& table, 
   if (parsed.moves_rows) description = "may have got or lost rows, which the server doesn't log";
   if (description.empty()) return;
   if (report_migration(setup_, table, description, parsed.renames_tables || parsed.moves_rows))
-    to.observer().request_snapshot(
-        {.table = table.text(), .is_marked_as_resent = setup_.options.all.flag("mark.resent.rows")});
+    to.observer().request_snapshot({.table = table.text(), .is_marked_as_resent = true});
 }
 
 }  // namespace moldau::connectors::cdc::mysql

@@ -8,10 +8,11 @@
 
 namespace moldau::connectors::cdc::mysql {
 
-void warn_of_cascade(const capture_setup& setup, const table_id& table);
 /// Warns of the captured tables whose foreign keys change rows, or of `only` that one.
 [[nodiscard]] result<void> warn_of_cascades(const capture_setup& setup, const query_function& query,
                                             const table_id* only = nullptr);
+/// For a new connector. Errors: there is such a table, and `cascade.handling.mode` doesn't accept it.
+[[nodiscard]] result<void> refuse_cascades(const capture_setup& setup, const query_function& query);
 
 /// Notices the statements that change a table's rows without logging them. It warns, or requests a snapshot.
 class migration_watcher {
@@ -30,7 +31,7 @@ class migration_watcher {
 
   capture_setup setup_;
   /// Hashes of the last columns that were dropped or renamed. A consumer may still have values under their names.
-  /// Also, with other hashes, the last columns that were added without a value.
+  /// Also, with other hashes, the last columns that were added without a value, and the last dropped tables.
   std::string former_columns_;
 };
 

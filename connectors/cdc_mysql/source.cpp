@@ -1,11 +1,18 @@
 #include "source.hpp"
 
 #include "log_reader.hpp"
+#include "migration_watcher.hpp"
 #include "session.hpp"
 #include "snapshot.hpp"
 #include "source_info.hpp"
 
 namespace moldau::connectors::cdc::mysql {
+
+namespace {
+
+constexpr std::int32_t catalog_timeout_ms = 60'000;
+
+}  // namespace
 
 std::vector<connect::config_mistake> binlog_task::check(const settings& with) {
   const result<capture_options> common = capture_options::from(with, "database");
@@ -24,6 +31,10 @@ result<void> binlog_task::start(const settings& with, connect::source_context& c
 }
 
 result<capture_task::reader_pointer> binlog_task::open_snapshot(const value& offset, bool is_passive) {
+  if (offset.is_null() && !has_stored_offset()) {
+    MOLDAU_TRY_ASSIGN(session server, session::open(binlog_.with_timeout(catalog_timeout_ms)));
+    MOLDAU_TRY(refuse_cascades(setup(), [&](std::string_view text) { return server.query(text); }));
+  }
   return open_table_snapshot(setup(), binlog_, offset, is_passive);
 }
 
@@ -32,8 +43,7 @@ result<capture_task::reader_pointer> binlog_task::open_stream(const value& offse
 }
 
 result<std::vector<listed_column>> binlog_task::list_columns() {
-  constexpr std::int32_t timeout_ms = 60'000;
-  MOLDAU_TRY_ASSIGN(session server, session::open(binlog_.with_timeout(timeout_ms)));
+  MOLDAU_TRY_ASSIGN(session server, session::open(binlog_.with_timeout(catalog_timeout_ms)));
   MOLDAU_TRY_ASSIGN(const query_rows rows,
                     server.query("SELECT table_schema, table_name, column_name FROM information_schema.columns WHERE "
                                  "table_schema NOT IN ('information_schema', 'performance_schema')"));

@@ -169,7 +169,7 @@ result<value> table_converter::convert(const cell& from, const column_definition
     case column_kind::datetime:
     case column_kind::timestamp:
       if (!from.is_invalid_date) return field.from_time(from.integer);
-      if (options_->replaces_zero_dates) return column.is_nullable ? value() : field.zero();
+      if (options_->replaces_zero_dates) return value();
       return bad_data("holds a date that doesn't exist, such as 0000-00-00: set zero.date.handling.mode=replace");
     case column_kind::string: {
       if (field.type().kind == field_kind::bytes) return field.from_bytes(from.bytes);
@@ -189,9 +189,10 @@ result<value> table_converter::convert(const cell& from, const column_definition
 result<void> table_converter::store(std::span<value> row, std::size_t index, const cell& from) {
   const column_definition& column = definition_.columns[index];
   if (from.is_invalid_date && options_->replaces_zero_dates) {
-    table_->warn_of_replacement(index, column.is_nullable
-                                           ? "holds a date that doesn't exist, which is sent as null"
-                                           : "holds a date that doesn't exist, which is sent as 1970-01-01");
+    if (!column.is_nullable && table_->is_key(index)) {
+      return table_->store(row, index, bad_data("is in the key, and holds a date that doesn't exist. Correct the row"));
+    }
+    table_->warn_of_replacement(index, "holds a date that doesn't exist, which is sent as null");
   }
   return table_->store(row, index, convert(from, column, table_->columns()[index].converter));
 }

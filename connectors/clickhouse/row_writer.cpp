@@ -1,6 +1,7 @@
 #include "row_writer.hpp"
 
 #include <algorithm>
+#include <chrono>
 #include <utility>
 
 #include "common/assert.hpp"
@@ -115,6 +116,7 @@ row_writer::row_writer(std::vector<column> columns, options with)
     : columns_(std::move(columns)), options_(std::move(with)), fields_(columns_.size()), derived_(columns_.size()) {
   for (std::size_t i = 0; i < columns_.size(); ++i) {
     index_.emplace(columns_[i].name, i);
+    has_split_versions_ = has_split_versions_ || columns_[i].splits_versions;
     has_defaults_ = has_defaults_ || (columns_[i].has_default && is_written(columns_[i]));
     // From here on the kind alone says whether a column is written.
     if (!is_written(columns_[i])) columns_[i].type.kind = type_kind::unsupported;
@@ -169,6 +171,7 @@ result<void> row_writer::append(std::string& to, const value& row, std::set<std:
       return append(to, opened, unknown_fields);
     }
     if (options_.keeps_types && !complete_change(key)) return {};
+    if (options_.keeps_types && has_split_versions_) MOLDAU_TRY(order_across_partitions());
   }
   const std::size_t start = to.size();
   auto done = append_columns(to, row.type());
@@ -206,6 +209,28 @@ bool row_writer::complete_change(const value& key) {
     }
   }
   return true;
+}
+
+result<void> row_writer::order_across_partitions() {
+  bool has_version = false;
+  bool lacks_partition = false;
+  for (std::size_t i = 0; i < columns_.size(); ++i) {
+    const column& one = columns_[i];
+    lacks_partition = lacks_partition || (one.splits_versions && fields_[i] == nullptr);
+    if (one.role != column_role::version) continue;
+    if (fields_[i] == nullptr && !one.has_default && one.type.name == "UInt64" && !has_versioned_rows_ &&
+        one.name.starts_with('_')) {
+      // The clock keeps the order of inserts through a restart, and when the topic is written again.
+      const auto now = std::chrono::system_clock::now().time_since_epoch();
+      last_version_ = std::max<std::int64_t>(last_version_ + 1, now / std::chrono::nanoseconds(1));
+      fields_[i] = &(derived_[i] = value(last_version_));
+    }
+    has_version = fields_[i] != nullptr || one.has_default;
+  }
+  if (!is_deletion_ || !lacks_partition || has_version) return {};
+  return bad_data(
+      "a deletion lacks the columns of the table's PARTITION BY, so its row would stay. Give the table the column "
+      "_version UInt64, and the engine ReplacingMergeTree(_version, __deleted)");
 }
 
 // Among equal versions the last row wins, so a deletion needs a version only if rows have one.

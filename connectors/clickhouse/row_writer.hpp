@@ -32,6 +32,9 @@ struct column {
   bool has_default = false;
   /// A row replaces the earlier rows that have its values in all such columns.
   bool is_replacing_key = false;
+  /// It chooses the partition, but isn't in that key. So a row's versions may lie in several partitions, where the
+  /// order of their inserts doesn't count.
+  bool splits_versions = false;
   column_role role = column_role::data;
 };
 
@@ -81,6 +84,9 @@ class row_writer {
   bool accept_change(const connect::value& row);
   /// Fills the columns of the version and the mark. False if a deletion doesn't name its row.
   bool complete_change(const connect::value& key);
+  /// Numbers the row if its versions may lie in several partitions. Errors: `bad_data` for a deletion that would miss
+  /// its row's partition, and has no version.
+  result<void> order_across_partitions();
   void check_version(const column& of, const connect::value* field);
   result<void> append_columns(std::string& to, const connect::schema& row_type) const;
 
@@ -98,6 +104,8 @@ class row_writer {
   std::vector<const connect::value*> fields_;
   /// Owns those of `fields_` that aren't part of the record.
   std::vector<connect::value> derived_;
+  bool has_split_versions_ = false;
+  std::int64_t last_version_ = 0;
   bool is_deletion_ = false;
   bool has_versioned_rows_ = false;
   bool has_versioned_deletions_ = false;

@@ -9,7 +9,7 @@
 #include "common/task_note.hpp"
 #include "common/topic_lookup.hpp"
 #include "core/values/backoff.hpp"
-#include "core/values/opt_in_settings.hpp"
+#include "core/values/common_settings.hpp"
 
 namespace moldau::connectors::clickhouse {
 namespace {
@@ -51,7 +51,7 @@ result<void> report_positions(const sink_options& options, const sink_inspection
 }  // namespace
 
 connect::sink_declaration clickhouse_sink::declare(const connect::settings& given) {
-  const bool marks_deletions = given.flag(values::opt_in::typed_values);
+  const bool marks_deletions = values::common::is_on(given, values::common::typed_values);
   return {.rows = connect::row_need::preferred,
           .text = connect::raw_values::parsed,
           .bytes = connect::raw_values::refused,

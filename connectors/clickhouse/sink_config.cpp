@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "common/http/http_settings.hpp"
-#include "core/values/opt_in_settings.hpp"
+#include "core/values/common_settings.hpp"
 #include "core/values/wrapped_rows.hpp"
 #include "parsing_settings.hpp"
 #include "table.hpp"
@@ -206,7 +206,7 @@ void check_server(const settings& with, std::vector<config_mistake>& out) {
   server database(options.server);
   const auto found = database.query("SELECT name FROM system.databases WHERE name = " + quote_text(options.database));
   if (!found) {
-    if (values::opt_in::waits_out(with, found.error())) return;
+    if (values::common::waits_out(with, found.error())) return;
     const bool is_login = found.error().code == errc::sasl_authentication_failed;
     out.push_back({is_login ? "username" : "hostname", "Could not connect: " + found.error().message});
     return;
@@ -352,7 +352,7 @@ sink_options sink_options::from(const settings& with) {
     if (one.value != nullptr && (out.is_exactly_once || !one.is_for_exactly_once)) given[one.name] = one.value;
   }
   out.rows.opens_events = values::allows_implicit_rows(with);
-  out.rows.keeps_types = with.flag(values::opt_in::typed_values);
+  out.rows.keeps_types = values::common::is_on(with, values::common::typed_values);
   out.rows.text = read_text_format(with);
   out.unsupported_settings = apply_parsing_settings(given, out.rows);
   return out;

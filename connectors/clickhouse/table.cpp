@@ -7,7 +7,8 @@ namespace moldau::connectors::clickhouse {
 bool table_definition::has_columns_of(const table_definition& other) const {
   return std::ranges::equal(columns, other.columns, [](const column& left, const column& right) {
     return left.name == right.name && left.type.name == right.type.name && left.has_default == right.has_default &&
-           left.is_replacing_key == right.is_replacing_key && left.role == right.role;
+           left.is_replacing_key == right.is_replacing_key && left.splits_versions == right.splits_versions &&
+           left.role == right.role;
   });
 }
 
@@ -18,7 +19,8 @@ result<table_definition> read_table(server& from, const table_name& name) {
                                "WHERE name = 'RowBinaryWithNamesAndTypesAndDefaults')) FROM system.tables" +
                                in_database + " AND name = " + quote_text(name.table)));
   MOLDAU_TRY_ASSIGN(const auto columns,
-                    from.query("SELECT name, type, default_kind, toString(is_in_sorting_key) FROM system.columns" +
+                    from.query("SELECT name, type, default_kind, toString(is_in_sorting_key), "
+                               "toString(is_in_partition_key) FROM system.columns" +
                                in_database + " AND table = " + quote_text(name.table) + " ORDER BY position"));
   if (tables.empty() || columns.empty()) {
     return fail(errc::not_found, "The table " + name.sql() +
@@ -38,7 +40,8 @@ result<table_definition> read_table(server& from, const table_name& name) {
     out.columns.push_back({.name = one[0],
                            .type = parse_type(one[1], zone),
                            .has_default = !one[2].empty(),
-                           .is_replacing_key = out.replaces_rows() && one.at(3) == "1"});
+                           .is_replacing_key = out.replaces_rows() && one.at(3) == "1",
+                           .splits_versions = out.replaces_rows() && one.at(3) != "1" && one.at(4) == "1"});
   }
   return out;
 }

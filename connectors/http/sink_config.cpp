@@ -1,6 +1,6 @@
 #include "sink_config.hpp"
 
-#include "core/values/opt_in_settings.hpp"
+#include "core/values/common_settings.hpp"
 #include "keys.hpp"
 
 namespace moldau::connectors::http {
@@ -27,7 +27,7 @@ void check_connection(const settings& with, const sink_options& options, std::ve
   once["retry.on.status.codes"] = "";
   endpoint api(settings({}, std::move(once)), url);
   const auto response = api.send({.method = "OPTIONS", .target = url});
-  if (response || api.is_throttled() || values::opt_in::waits_out(with, response.error())) return;
+  if (response || api.is_throttled() || values::common::waits_out(with, response.error())) return;
   const std::string& message = response.error().message;
   out.push_back({response.error().code == errc::sasl_authentication_failed ? "auth.type" : "http.api.url",
                  "Could not connect: " + message.substr(0, message.rfind("; retrying in"))});

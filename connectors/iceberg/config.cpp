@@ -5,7 +5,6 @@
 
 #include "common/http/http_settings.hpp"
 #include "common/s3/config_keys.hpp"
-#include "core/values/opt_in_settings.hpp"
 #include "file_store.hpp"
 #include "moldau/connect/utf8.hpp"
 #include "write_options.hpp"
@@ -184,8 +183,7 @@ sink_options read_options(const connect::settings& with, mistakes& out) {
                    .ignores_unknown_fields = flag("ignore-unknown-fields"),
                    .rounds_nanoseconds = flag("round-nanoseconds"),
                    .defers_null_columns = flag("defer-null-columns"),
-                   .has_deleted_marker = options.upserts,
-                   .expects_fractions = with.flag(values::opt_in::typed_values)};
+                   .has_deleted_marker = options.upserts};
   if (options.rules.evolves && options.rules.ignores_unknown_fields) {
     refuse(out, "iceberg.tables.ignore-unknown-fields", "can't be combined with iceberg.tables.evolve-schema-enabled");
   }

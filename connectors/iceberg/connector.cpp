@@ -7,7 +7,7 @@
 #include "common/parquet/plugin_loader.hpp"
 #include "common/s3/connection_config.hpp"
 #include "common/sink_inspection.hpp"
-#include "core/values/opt_in_settings.hpp"
+#include "core/values/common_settings.hpp"
 #include "rest_catalog.hpp"
 
 namespace moldau::connectors::iceberg {
@@ -102,7 +102,7 @@ mistakes sink_connector::check(const connect::settings& with) {
   if (const auto loaded = load_parquet_writer(); !loaded) return {{"connector.class", loaded.error().message}};
   options.http.request_timeout_ms = std::min(options.http.request_timeout_ms, validation_timeout_ms);
   const auto reached = make_rest_catalog(options.catalog, options.http)->properties();
-  if (!reached && !values::opt_in::waits_out(with, reached.error())) {
+  if (!reached && !values::common::waits_out(with, reached.error())) {
     out.push_back({"iceberg.catalog.uri", reached.error().message});
   }
   return out;

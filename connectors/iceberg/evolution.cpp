@@ -120,7 +120,7 @@ class column_deriver {
  private:
   /// A number beyond 32 bits is mostly an id or a time, and its successors may be too large for a double.
   [[nodiscard]] bool may_get_fractions(const value& one) const {
-    if (!rules_.expects_fractions || one.kind() != value_kind::int64 || values::is_declared_number(one)) return false;
+    if (one.kind() != value_kind::int64 || values::is_declared_number(one)) return false;
     const auto is_own = [&](const std::string& name) { return is_same_name(name, name_, rules_.ignores_case); };
     return std::in_range<std::int32_t>(one.integer()) && !values::is_id_name(name_) &&
            std::ranges::none_of(rules_.id_names, is_own);

@@ -23,8 +23,6 @@ struct schema_rules {
   bool defers_null_columns = false;
   /// `deleted_marker` gets no column of its own.
   bool has_deleted_marker = false;
-  /// A whole number without a declared type gets a column of doubles, unless it is large or an id.
-  bool expects_fractions = false;
   /// The names of further ids: the fields of keys and partitions.
   std::vector<std::string> id_names = {};
 };

@@ -1,7 +1,7 @@
 #include "sink.hpp"
 #include "common/s3/config_keys.hpp"
 #include "common/sink_inspection.hpp"
-#include "core/values/opt_in_settings.hpp"
+#include "core/values/common_settings.hpp"
 
 #include <algorithm>
 #include <tuple>
@@ -11,7 +11,8 @@ namespace moldau::connectors::s3 {
 connect::sink_declaration declare_sink(const connect::settings& given) {
   using namespace connect;  // NOLINT(google-build-using-namespace)
   const std::string_view format = connect::detail::trim(given.text("format.class"));
-  const bool marks_deletions = given.flag(values::opt_in::typed_values) && !given.has("behavior.on.null.values");
+  const bool marks_deletions =
+      values::common::is_on(given, values::common::typed_values) && !given.has("behavior.on.null.values");
   const deletion_form typed_deletions = marks_deletions ? deletion_form::marked_row : deletion_form::tombstone;
   if (format.ends_with("ParquetFormat") || is_choice(given, "format.output.type", "parquet")) {
     return {.rows = row_need::preferred,
@@ -23,7 +24,7 @@ connect::sink_declaration declare_sink(const connect::settings& given) {
             .allows_preview = true};
   }
   const bool is_avro = format.ends_with("AvroFormat") || is_choice(given, "format.output.type", "avro");
-  if (is_avro && given.flag(values::opt_in::typed_values)) {
+  if (is_avro && values::common::is_on(given, values::common::typed_values)) {
     return {.style = value_style::parquet,
             .deletions = typed_deletions,
             .needs_decimal_scale = true,

@@ -5,7 +5,7 @@
 
 #include "avro_writer.hpp"
 #include "common/s3/connection_config.hpp"
-#include "core/values/opt_in_settings.hpp"
+#include "core/values/common_settings.hpp"
 #include "inferred_format.hpp"
 #include "parquet_loader.hpp"
 #include "text_formats.hpp"
@@ -29,7 +29,7 @@ constexpr foreign_key avro_sink_keys[] = {
     {"avro.codec", "null", no_avro},
     {"enhanced.avro.schema.support", "true", no_avro},
     {"connect.meta.data", "true", no_avro},
-    {"scrub.invalid.names", "false", no_avro},
+    {"scrub.invalid.names", "true", no_avro},
 };
 constexpr foreign_key unsupported_sink_keys[] = {
     {"s3.schema.partition.affix.type", "NONE", "folders can't have the schema's name"},
@@ -41,7 +41,7 @@ void read_parquet(const connect::settings& with, const std::string& key, record_
   const std::string codec = lower_case(trimmed(with, "parquet.codec"));
   auto format = (*library)->make_format(codec);
   if (!format) return out.push_back({"parquet.codec", format.error().message});
-  to.format = with_inferred_schemas(*std::move(format), with.flag(values::opt_in::typed_values));
+  to.format = with_inferred_schemas(*std::move(format), values::common::is_on(with, values::common::typed_values));
   to.extension += (codec == "none"     ? ""
                    : codec == "gzip"   ? ".gz"
                    : codec == "brotli" ? ".br"
@@ -62,7 +62,7 @@ void read_avro(const connect::settings& with, record_stream& to, mistakes& out) 
                                 .holds_tombstones = to.content == record_stream::part::values &&
                                                     is_choice(with, "behavior.on.null.values", "keep")});
   // Keys, headers and kept tombstones needn't be objects.
-  if (with.flag(values::opt_in::typed_values) && to.content == record_stream::part::values &&
+  if (values::common::is_on(with, values::common::typed_values) && to.content == record_stream::part::values &&
       !is_choice(with, "behavior.on.null.values", "keep")) {
     to.format = with_inferred_schemas(std::move(to.format), true);
   }
@@ -158,7 +158,7 @@ connect::config_definition confluent_sink_keys::definition() {
        text_key("avro.codec", "null", "Compression inside Avro: null, deflate, snappy or zstandard"),
        flag_key("connect.meta.data", "true", "Keeps the names, versions and parameters of schemas in Avro"),
        flag_key("enhanced.avro.schema.support", "true", "Keeps Avro's enums, and full names in unions"),
-       flag_key("scrub.invalid.names", "false", "Replaces the characters that Avro's names can't have"),
+       flag_key("scrub.invalid.names", "true", "Replaces the characters that Avro's names can't have"),
        choice_key("json.decimal.format", {"BASE64", "NUMERIC"}, "The form of a schema's decimals in JSON"),
        text_key("format.bytearray.extension", ".bin", "The extension of ByteArrayFormat's objects"),
        {.name = "format.bytearray.separator", .doc = "Follows each value; a line feed by default"},

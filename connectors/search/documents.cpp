@@ -33,10 +33,10 @@ bool has_integer_kind(const value& one) {
          kind == value_kind::int64;
 }
 
-/// Other kinds of keys have more than one way to be written. With `keeps_types` they get their readable form, which is
+/// Other kinds of keys have more than one way to be written. They get their readable form, which is
 /// JSON for a key of several fields.
-result<value> key_for_id(const record& one, const search_options& options) {
-  if (!options.keeps_types || one.key.is_null() || has_integer_kind(one.key) || one.key.kind() == value_kind::string) {
+result<value> key_for_id(const record& one) {
+  if (one.key.is_null() || has_integer_kind(one.key) || one.key.kind() == value_kind::string) {
     return one.key;
   }
   value readable = values::to_readable(one.key_schema ? one.key_schema : one.key.type(), one.key);
@@ -51,7 +51,7 @@ result<std::string> id_for(const record& one, const search_options& options, id_
     return (named == id_topic::routed ? one.topic : one.original_topic) + "+" +
            std::to_string(one.partition.value_or(one.original_partition)) + "+" + std::to_string(one.offset);
   }
-  MOLDAU_TRY_ASSIGN(const value key, key_for_id(one, options));
+  MOLDAU_TRY_ASSIGN(const value key, key_for_id(one));
   if (has_integer_kind(key)) return std::to_string(key.integer());
   switch (key.kind()) {
     case value_kind::string:
@@ -65,9 +65,7 @@ result<std::string> id_for(const record& one, const search_options& options, id_
     case value_kind::null:
       return bad_data("The record has no key, which is the document's id (key.ignore=true takes the offset)");
     default:
-      return bad_data(
-          "The key is neither text nor a whole number, and so can't be the document's id. With "
-          "moldau.typed.values=true, the id is the key as JSON");
+      return bad_data("The key is neither text nor a whole number, and so can't be the document's id");
   }
 }
 
@@ -226,19 +224,18 @@ result<void> add_time(std::string& document, const record& one, const search_opt
   return {};
 }
 
-void append_mapping(std::string& to, const schema& type, bool keeps_types) {
-  const std::string_view name = type.name();
+void append_mapping(std::string& to, const schema& type) {
   const auto simple = [&](const std::string& kind) { to += R"({"type":")" + kind + "\"}"; };
   using enum values::logical_kind;
-  const values::logical_kind logical = keeps_types ? values::logical_type_of(type).kind : none;
+  const values::logical_kind logical = values::logical_type_of(type).kind;
   if (logical == decimal) {
     // The keyword finds a number with more digits than a double has.
     to += R"({"type":"double","fields":{"keyword":{"type":"keyword","ignore_above":256}}})";
     return;
   }
-  if (name == decimal_name) return simple("double");
+
   if (logical == time || logical == duration) return simple("keyword");
-  if (!keeps_types && (name == date_name || name == time_name || name == timestamp_name)) return simple("date");
+
   if (is_calendar_type(type)) {
     // Otherwise the index would refuse a row with PostgreSQL's "infinity".
     to += R"({"type":"date","ignore_malformed":true})";
@@ -249,12 +246,11 @@ void append_mapping(std::string& to, const schema& type, bool keeps_types) {
     return;
   }
   // The source's column may be widened later, but a mapping can't be.
-  if (keeps_types && type.type() >= schema_type::int8 && type.type() <= schema_type::int32) return simple("long");
-  if (type.type() == schema_type::array && type.items()) return append_mapping(to, type.items(), keeps_types);
+  if (type.type() >= schema_type::int8 && type.type() <= schema_type::int32) return simple("long");
+  if (type.type() == schema_type::array && type.items()) return append_mapping(to, type.items());
   // A map's names are only known when the documents come.
   static const std::map<schema_type, std::string> field_types{
-      {schema_type::boolean, "boolean"}, {schema_type::int8, "byte"},    {schema_type::int16, "short"},
-      {schema_type::int32, "integer"},   {schema_type::int64, "long"},   {schema_type::float32, "float"},
+      {schema_type::boolean, "boolean"}, {schema_type::int64, "long"},   {schema_type::float32, "float"},
       {schema_type::float64, "double"},  {schema_type::bytes, "binary"}, {schema_type::array, "object"},
       {schema_type::map, "object"}};
   if (type.type() != schema_type::structure) return simple(field_types.at(type.type()));
@@ -263,7 +259,7 @@ void append_mapping(std::string& to, const schema& type, bool keeps_types) {
     if (i > 0) to += ',';
     values::append_json_string(to, type.field_name(i));
     to += ':';
-    append_mapping(to, type.field_type(i), keeps_types);
+    append_mapping(to, type.field_type(i));
   }
   to += "}}";
 }
@@ -343,13 +339,7 @@ result<bulk_item> item_for(const record& one, const search_options& options, con
 
 std::string field_mapping_for(const schema& type) {
   std::string out;
-  append_mapping(out, type, true);
-  return out;
-}
-
-std::string mapping_for(const schema& type) {
-  std::string out;
-  if (type && type.type() == schema_type::structure) append_mapping(out, type, false);
+  append_mapping(out, type);
   return out;
 }
 

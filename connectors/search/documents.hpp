@@ -48,7 +48,4 @@ struct index_layout {
 /// The mapping of a field with typed values of this schema, as JSON.
 [[nodiscard]] std::string field_mapping_for(const connect::schema& type);
 
-/// The mapping of an index for records with this schema, as JSON; empty if the schema is no structure.
-[[nodiscard]] std::string mapping_for(const connect::schema& type);
-
 }  // namespace moldau::connectors::search

@@ -227,8 +227,13 @@ class comparison {
 
   /// A template without a name's pattern only counts for a leaf, because it would otherwise cover every object.
   [[nodiscard]] bool has_template(const value& one, bool is_leaf) const {
-    const auto matches = [](const value& pattern, std::string_view text) {
-      return fnmatch(std::string(pattern.text()).c_str(), std::string(text).c_str(), 0) == 0;
+    const auto matches = [](const value& patterns, std::string_view text) {
+      const auto is_match = [&](const value& pattern) {
+        return fnmatch(std::string(pattern.text()).c_str(), std::string(text).c_str(), 0) == 0;
+      };
+      // Elasticsearch also takes a list of patterns.
+      return patterns.kind() == value_kind::array ? std::ranges::any_of(patterns.items(), is_match)
+                                                  : is_match(patterns);
     };
     return std::ranges::any_of(root_.definition["dynamic_templates"].items(), [&](const value& each) {
       const value rule = each.map_size() == 1 ? each.map_value(0) : value();

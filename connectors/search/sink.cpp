@@ -40,12 +40,19 @@ std::string refusal_text(const bulk_item& item, const refusal& why) {
   return place_text(*item.from) + ": the index " + item.index + " refuses the document: " + why.text();
 }
 
-value newest_mapping(const http_response& known) {
-  // Behind an alias or a data stream, the newest index has the highest name.
-  const value indexes = values::parse_json(known.body).value_or(value());
+/// Behind an alias or a data stream, the newest index has the highest name. An index that was mounted from a snapshot
+/// is older, although its name has a prefix.
+std::string_view find_newest_index(const value& indexes) {
+  const auto rank = [](std::string_view name) {
+    return std::pair(!name.starts_with("restored-") && !name.starts_with("partial-") && !name.starts_with("shrink-"),
+                     name);
+  };
   std::string_view newest;
-  for (std::size_t i = 0; i < indexes.map_size(); ++i) newest = std::max(newest, indexes.map_key(i).text());
-  return indexes[newest]["mappings"];
+  for (std::size_t i = 0; i < indexes.map_size(); ++i) {
+    const std::string_view name = indexes.map_key(i).text();
+    if (newest.empty() || rank(name) > rank(newest)) newest = name;
+  }
+  return newest;
 }
 
 }  // namespace
@@ -145,21 +152,8 @@ result<value> search_sink_task::prepare_index(const record& first, const std::st
       return refusal::of(there).to_error("Looking for the index " + index);
     }
   }
-  if (options_.keeps_types) {
-    fields_.erase(index);
-    return map_fields(first);
-  }
-  const std::string mapping =
-      uses_schema_of(first.topic) && options_.data_stream.empty() ? mapping_for(first.value_schema) : "";
-  if (mapping.empty() && !first.value.type()) return value();
-  MOLDAU_TRY_ASSIGN(const http_response known, ask("GET", path + "/_mapping"));
-  if (is_transient(known)) return refusal::of(known).to_error("Reading the mapping of " + index);
-  if (!mapping.empty() && known.status < 400 && !known.body.contains("\"properties\"")) {
-    MOLDAU_TRY_ASSIGN(const http_response made, ask("PUT", path + "/_mapping", mapping));
-    if (made.status >= 400) return refusal::of(made).to_error("Setting the mapping of " + index);
-    return values::parse_json(mapping);
-  }
-  return newest_mapping(known);
+  fields_.erase(index);
+  return map_fields(first);
 }
 
 bool search_sink_task::uses_schema_of(const std::string& topic) const {
@@ -169,7 +163,10 @@ bool search_sink_task::uses_schema_of(const std::string& topic) const {
 result<value> search_sink_task::read_mapping(const std::string& index) {
   MOLDAU_TRY_ASSIGN(const http_response known, ask("GET", "/" + url_part(index) + "/_mapping"));
   if (is_transient(known)) return refusal::of(known).to_error("Reading the mapping of " + index);
-  return newest_mapping(known);
+  const value indexes = values::parse_json(known.body).value_or(value());
+  const std::string_view newest = find_newest_index(indexes);
+  if (known.status < 400 && !newest.empty() && newest != index) rolling_indexes_.insert(index);
+  return indexes[newest]["mappings"];
 }
 
 result<value> search_sink_task::map_fields(const record& one) {
@@ -217,7 +214,7 @@ result<std::string> search_sink_task::add_fields(const std::string& index, const
 result<index_layout> search_sink_task::layout_for(const record& one) {
   const std::pair key(one.topic, one.original_topic);
   if (const auto known = layouts_.find(key); known != layouts_.end()) {
-    if (options_.keeps_types && !one.value.is_null()) {
+    if (!one.value.is_null()) {
       MOLDAU_TRY_ASSIGN(known->second.mapping, map_fields(one));
     }
     return known->second;
@@ -334,6 +331,8 @@ void search_sink_task::log_conflicts() {
 result<void> search_sink_task::put(std::span<const record> records) {
   std::vector<bulk_item> items;
   std::int64_t bytes = 0;
+  // A rollover may have brought a new index, which lacks the fields that the sink has mapped.
+  for (const std::string& index : std::exchange(rolling_indexes_, {})) fields_.erase(index);
   const auto flush = [&]() -> result<void> {
     bytes = 0;
     return items.empty() ? result<void>() : send(std::exchange(items, {}));

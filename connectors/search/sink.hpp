@@ -102,8 +102,10 @@ class search_sink_task : public connect::sink_task {
   name_collisions index_names_;
   /// By the routed and the original topic.
   std::map<std::pair<std::string, std::string>, index_layout> layouts_;
-  /// By index, with `keeps_types`.
+  /// By index.
   std::map<std::string, index_fields> fields_;
+  /// Those of them that are aliases or data streams.
+  std::set<std::string> rolling_indexes_;
   /// Indexes whose mapping the user may not change.
   std::set<std::string> fixed_mappings_;
   /// The index and the body of the last request that added no field.

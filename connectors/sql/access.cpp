@@ -1,5 +1,5 @@
-#include "access.hpp"
-#include "core/values/opt_in_settings.hpp"
+#include "sql/access.hpp"
+#include "core/values/common_settings.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -48,11 +48,11 @@ result<std::unique_ptr<database>> open(const access& to) {
 
 result<std::unique_ptr<database>> open_patiently(const access& to, const settings& with,
                                                  const worker_context& context) {
+  // Without a limit, the worker retries, and shows the outage in the status.
   for (std::int64_t left = with.integer("connection.attempts");; --left) {
     auto out = open(to);
     if (out || !out.error().retriable() || left <= 1) return out;
-    // The worker retries, and shows the outage in the status.
-    if (with.flag(values::opt_in::retry_outages)) return out;
+
     context.log(severity::warning, out.error().message + "; " + std::to_string(left - 1) + " more attempts");
     if (!context.wait_ms(with.integer("connection.backoff.ms"))) return out;
   }
@@ -84,9 +84,8 @@ config_definition connection_keys() {
        .group = "Database"},
       {.name = "connection.attempts",
        .type = config_type::int32,
-       .default_value = "3",
        .importance = importance::low,
-       .doc = "How often a connection is tried before the task fails",
+       .doc = "How often a connection is tried before the task fails. Unless it is set, an outage never fails it",
        .group = "Database",
        .least = 1},
       {.name = "connection.backoff.ms",
@@ -142,7 +141,7 @@ std::unique_ptr<database> check_connection(const settings& with, bool may_create
   to->may_create = may_create;
   auto made = open(*to);
   if (made) return *std::move(made);
-  if (values::opt_in::waits_out(with, made.error())) return nullptr;
+  if (values::common::waits_out(with, made.error())) return nullptr;
   mistakes.push_back({"connection.url", "Could not connect: " + made.error().message});
   return nullptr;
 }

@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "common/sql/url.hpp"
-#include "database.hpp"
+#include "sql/database.hpp"
 
 /// The connection settings that the source and the sink share, and opening a connection with them.
 namespace moldau::connectors::sql {

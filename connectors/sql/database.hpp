@@ -146,6 +146,17 @@ class database {
   [[nodiscard]] virtual connect::value time_parameter(std::int64_t us, const column& as) const = 0;
   /// Whether COALESCE converts between columns with and without a zone by the rules of `zone()`.
   [[nodiscard]] virtual bool mixes_time_types() const { return true; }
+  /// The other sessions' open transactions, each under a name of its own. Empty if the database doesn't tell.
+  [[nodiscard]] virtual result<std::vector<std::string>> open_transactions(bool /*only_writers*/) { return {}; }
+  /// Whether open transactions have changed these columns in the query's rows. False if the database doesn't tell.
+  [[nodiscard]] virtual result<bool> has_uncommitted_rows(const std::string& /*statement*/, const row& /*parameters*/,
+                                                          const std::vector<std::string>& /*names*/) {
+    return false;
+  }
+  /// Whether rows may be committed in another order than that of their numbers and times.
+  [[nodiscard]] virtual bool has_concurrent_writers() const { return true; }
+  /// Whether a new row may get the number of the table's deleted last row.
+  [[nodiscard]] virtual result<bool> reuses_numbers(const table_name& /*of*/) { return false; }
   /// Whether a cursor that stays open holds others up: then long results are read in several queries.
   [[nodiscard]] virtual bool cursors_block_writers() const { return false; }
 

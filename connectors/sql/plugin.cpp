@@ -1,7 +1,7 @@
 #include "moldau/connect/plugin.hpp"
 
-#include "sink.hpp"
-#include "source.hpp"
+#include "sql/sink/sink.hpp"
+#include "sql/source/source.hpp"
 
 using moldau::connectors::sql::sql_sink;
 using moldau::connectors::sql::sql_sink_task;

@@ -68,6 +68,7 @@ ignored_reason check_connector_key(plugins& known, const plugin& type, const set
                                    const std::set<std::string, std::less<>>& defined, std::string_view name) {
   if (auto reason = check_converter_key(known, type, config, name)) return *std::move(reason);
   if (auto reason = check_chain_key(known, config, name)) return *std::move(reason);
+  if (name == "moldau.edition") return "all connectors have the same defaults now";
   if (name == "connector.plugin.version") return check_version(type, config.text(name));
   if (name == "consumer.override.enable.auto.commit" && config.flag(name)) {
     return "the worker commits what a sink has written";

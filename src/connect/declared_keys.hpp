@@ -7,7 +7,7 @@
 #include <string>
 #include <string_view>
 
-#include "core/values/opt_in_settings.hpp"
+#include "core/values/common_settings.hpp"
 
 /// The names that a connector's configuration may have. The worker and `moldau apply` warn of all others.
 namespace moldau::connect {
@@ -33,7 +33,7 @@ inline constexpr auto chain_list_keys = std::to_array<std::string_view>({"transf
   const auto matches = [&](std::string_view one) {
     return one.ends_with('*') ? name.starts_with(one.substr(0, one.size() - 1)) : name == one;
   };
-  return std::ranges::any_of(overrides, matches) || std::ranges::any_of(values::opt_in::all, matches) ||
+  return std::ranges::any_of(overrides, matches) || std::ranges::any_of(values::common::all, matches) ||
          std::ranges::any_of(declared, matches);
 }
 

@@ -8,12 +8,12 @@
 #include <utility>
 
 #include "connect/connector_keys.hpp"
-#include "connect/edition.hpp"
+#include "connect/kept_settings.hpp"
 #include "connect/tasks/exactly_once.hpp"
 #include "connect/tasks/topic_ids.hpp"
 #include "connect/views/view_task.hpp"
 #include "core/values/backoff.hpp"
-#include "core/values/opt_in_settings.hpp"
+#include "core/values/common_settings.hpp"
 
 namespace moldau::connect {
 namespace {
@@ -44,6 +44,9 @@ rt::task<void> run_for_thread(std::function<rt::task<result<void>>()> call,
 
 }  // namespace
 
+/// A failed slot tries nothing more until something changes.
+enum class herder::slot_state : std::uint8_t { stopped, running, failed };
+
 /// A connector that this worker runs, or has run.
 struct herder::connector_slot {
   std::string name;
@@ -65,8 +68,7 @@ struct herder::connector_slot {
   herder* owner = nullptr;
   /// What it was started with.
   std::uint64_t config_version = 0;
-  /// Nothing more is tried until something changes.
-  bool has_failed = false;
+  slot_state state = slot_state::stopped;
   std::optional<error> failure;
   bool is_told = false;
 };
@@ -88,8 +90,8 @@ struct herder::task_slot {
   std::shared_ptr<bool> is_heard;
   const plugin* type = nullptr;
   std::uint64_t tasks_version = 0;
-  bool is_running = false;
-  bool has_failed = false;
+  /// A task that fails while it runs stays `running` until its thread has been joined.
+  slot_state state = slot_state::stopped;
   bool is_told = false;
   std::optional<source_offsets> offsets;
   /// Taken from the task, but not stored yet.
@@ -144,7 +146,7 @@ rt::task<void> herder::give_up(assignment what) {
                                 }) &&
            std::ranges::none_of(what.tasks, [&](const task_id& one) {
              const auto found = tasks_.find(one);
-             return found != tasks_.end() && (found->second->is_busy || found->second->is_running);
+             return found != tasks_.end() && (found->second->is_busy || found->second->state == slot_state::running);
            });
   };
   while (!is_done()) co_await changed_.wait();
@@ -279,9 +281,8 @@ rt::task<void> herder::settle(connector_slot& slot) {
   const bool shall_run = is_mine && wanted.target == target_state::started;
   const bool is_old = slot.config_version != wanted.config_version || slot.restarts_asked != slot.restarts_done;
   const std::string version = slot.type != nullptr ? slot.type->version : "";
-  if ((slot.running || slot.has_failed) && (!shall_run || is_old)) {
+  if (slot.state != slot_state::stopped && (!shall_run || is_old)) {
     co_await stop_connector(slot);
-    slot.has_failed = false;
     slot.failure.reset();
   }
   if (!is_mine) {
@@ -304,11 +305,11 @@ rt::task<void> herder::settle(connector_slot& slot) {
     }
     co_return;
   }
-  if (!slot.running && !slot.has_failed) {
+  if (slot.state == slot_state::stopped) {
     co_await start_connector(slot, wanted);
     slot.wants_tasks = true;
   }
-  if (slot.running && (slot.wants_tasks || !wanted.is_complete)) {
+  if (slot.state == slot_state::running && (slot.wants_tasks || !wanted.is_complete)) {
     const auto made = co_await make_tasks(slot);
     if (made) {
       slot.wants_tasks = false;
@@ -389,8 +390,8 @@ rt::task<void> herder::start_connector(connector_slot& slot, configured_connecto
     }
     made = type->make_connector();
     if (!made) return fatal("the plug-in couldn't make a connector");
-    const settings with({}, with_edition(in_.config, *type, config->values()));
-    retries_outages = with.flag(values::opt_in::retry_outages);
+    const settings with({}, config->values());
+    retries_outages = values::common::retries_outages(with);
     return made->start(with.all(), slot.host);
   });
   if (!done) done = fail(done.error().code, config->hide_in(done.error().message));
@@ -399,6 +400,7 @@ rt::task<void> herder::start_connector(connector_slot& slot, configured_connecto
   slot.is_told = true;
   const std::string version = slot.type != nullptr ? slot.type->version : "";
   if (done) {
+    slot.state = slot_state::running;
     tell(slot.name, "RUNNING", {}, version);
     slot.retry_ms = make_tasks_retry_ms;
     co_return;
@@ -415,13 +417,14 @@ rt::task<void> herder::start_connector(connector_slot& slot, configured_connecto
   }
   log_.error("[{}] couldn't start: {}", slot.name, done.error().message);
   co_await stop_connector(slot);
-  slot.has_failed = true;
+  slot.state = slot_state::failed;
   slot.failure = done.error();
   tell(slot.name, "FAILED", trace_of(done.error()), version);
 }
 
 rt::task<void> herder::stop_connector(connector_slot& slot) {
   slot.retry.reset();
+  slot.state = slot_state::stopped;
   if (!slot.running) co_return;
   slot.wishes->ask_for(control::wish::stop);
   std::unique_ptr<loaded_connector> ending = std::move(slot.running);
@@ -445,10 +448,7 @@ rt::task<result<void>> herder::make_tasks(connector_slot& slot) {
     MOLDAU_TRY_ASSIGN(std::vector<properties> tasks, slot.running->task_configs(most));
     MOLDAU_TRY_ASSIGN(const properties resolved, in_.resolve(raw));
     const config_definition keys = slot.type->definition();
-    const properties of_edition = edition_defaults(in_.config, *slot.type, resolved);
     for (properties& one : tasks) {
-      // Each task applies the edition itself.
-      for (const auto& [key, text] : of_edition) one.erase(key);
       // As in Kafka Connect, only what somebody wrote is kept: a later release may have better defaults.
       for (const config_key& key : keys) {
         const auto same = one.find(key.name);
@@ -488,10 +488,9 @@ rt::task<void> herder::settle(task_slot& slot) {
   const bool is_mine = exists && owns(slot.id) && !is_stopping_ && found->target != target_state::stopped;
   const configured_connector wanted = found != nullptr ? *found : configured_connector();
   const bool is_old = slot.tasks_version != wanted.tasks_version || slot.restarts_asked != slot.restarts_done;
-  if ((slot.is_running || slot.has_failed) && (!is_mine || is_old)) {
-    if (slot.is_running) slot.wishes->is_deleted = found == nullptr;
+  if (slot.state != slot_state::stopped && (!is_mine || is_old)) {
+    if (slot.state == slot_state::running) slot.wishes->is_deleted = found == nullptr;
     co_await stop_task(slot);
-    slot.has_failed = false;
   }
   if (!is_mine) {
     if (!exists) {
@@ -505,8 +504,8 @@ rt::task<void> herder::settle(task_slot& slot) {
     co_return;
   }
   slot.restarts_done = slot.restarts_asked;
-  if (!slot.is_running && !slot.has_failed) co_await start_task(slot, wanted);
-  if (slot.is_running) {
+  if (slot.state == slot_state::stopped) co_await start_task(slot, wanted);
+  if (slot.state == slot_state::running) {
     slot.wishes->ask_for(wanted.target == target_state::paused ? control::wish::pause : control::wish::run);
   }
 }
@@ -544,12 +543,6 @@ rt::task<void> herder::start_task(task_slot& slot, const configured_connector& a
   } else if (ready) {
     ready = co_await in_.topic_ids.catch_up();
   }
-  if (ready) {
-    apply_edition(in_.config, *env.connector, env.config);
-    if (!slot.is_exactly_once || env.connector->kind != abi::plugin_kind::source) {
-      ready = co_await settle_form(env, slot);
-    }
-  }
   slot.type = env.connector;
   if (!ready && ready.error().code == errc::timed_out) {
     const std::string why = config->hide_in(ready.error().message);
@@ -561,7 +554,7 @@ rt::task<void> herder::start_task(task_slot& slot, const configured_connector& a
     co_return;
   }
   if (!ready) {
-    slot.has_failed = true;
+    slot.state = slot_state::failed;
     const std::string trace = config->hide_in(trace_of(ready.error()));
     log_.error("[{}] couldn't start: {}", slot.id.text(), trace);
     tell(slot.id, "FAILED", trace, {});
@@ -569,6 +562,7 @@ rt::task<void> herder::start_task(task_slot& slot, const configured_connector& a
   }
   env.hide_secrets = [config](std::string message) { return config->hide_in(std::move(message)); };
   connect_topic_ids(env);
+  connect_kept_settings(env);
   rt::world& home = in_.home;
   env.now = [&home] { return home.now(); };
   env.wall_ms = [&home] { return home.wall_ms(); };
@@ -590,7 +584,6 @@ rt::task<void> herder::start_task(task_slot& slot, const configured_connector& a
       if (heard.expired()) return;
       task_slot& of = *tasks_.at(id);
       if (state == task_state::failed) {
-        of.has_failed = true;
         of.counts->stalled = 0;
         log_.error("[{}] failed: {}", id.text(), trace);
       }
@@ -627,21 +620,27 @@ rt::task<void> herder::start_task(task_slot& slot, const configured_connector& a
     slot.sink = std::make_shared<sink_runner>(std::move(env));
     body = [runner = slot.sink] { runner->run(); };
   }
-  slot.is_running = true;
+  slot.state = slot_state::running;
   home.run_on_worker(std::move(body), [this, ended = slot.has_ended, alive = std::weak_ptr(alive_)] {
     *ended = true;
     if (!alive.expired()) changed_.notify_all();
   });
 }
 
-rt::task<result<void>> herder::settle_form(environment& env, const task_slot& slot) {
-  const std::string& name = slot.id.connector;
-  const bool has_progress = env.connector->kind == abi::plugin_kind::source
-                                ? !slot.offsets->all().empty()
-                                : !in_.topic_ids.table().all_of(topic_ids_owner(name)).empty();
-  MOLDAU_CO_TRY(co_await store_first_edition(in_.config, name, env.config, has_progress, in_.topic_ids));
-  env.edition_note = apply_edition_form(in_.config, *env.connector, name, in_.topic_ids.table(), env.config);
-  co_return result<void>();
+void herder::connect_kept_settings(environment& env) {
+  const std::string name = env.id.connector;
+  env.has_topic_ids = !in_.topic_ids.table().all_of(topic_ids_owner(name)).empty();
+  for (const bool has_offsets : {false, true}) {
+    (has_offsets ? env.keep_former_settings : env.drop_former_settings) =
+        on_core([this, type = env.connector, name, has_offsets] { return keep_settings(*type, name, has_offsets); });
+  }
+  env.kept_settings = [&table = in_.topic_ids.table(), name] { return read_kept_settings(name, table); };
+}
+
+rt::task<result<void>> herder::keep_settings(const plugin& type, std::string connector, bool has_offsets) {
+  // Another task of a new sink may have committed since this worker last caught up. Its entry is older than that.
+  if (has_offsets && type.kind == abi::plugin_kind::sink) MOLDAU_CO_TRY(co_await in_.topic_ids.catch_up());
+  co_return co_await store_kept_settings(type, std::move(connector), has_offsets, in_.topic_ids);
 }
 
 void herder::connect_topic_ids(environment& env) {
@@ -673,23 +672,11 @@ std::function<std::future<result<void>>()> herder::on_core(std::function<rt::tas
 void herder::connect_transactions(environment& env, const task_slot& slot) {
   env.admit = on_core(
       [this, name = slot.id.connector, version = slot.tasks_version] { return in_.admit_tasks(name, version); });
-  env.read_offsets = on_core([this, offsets = *slot.offsets, name = slot.id.connector, config = env.config] {
-    return read_committed_offsets(offsets, name, config);
-  });
-  env.apply_edition_form = [&memory = in_.topic_ids.table()](environment& of) {
-    of.edition_note = apply_edition_form(*of.worker, *of.connector, of.id.connector, memory, of.config);
-  };
-}
-
-rt::task<result<void>> herder::read_committed_offsets(source_offsets offsets, std::string connector,
-                                                      properties config) {
-  MOLDAU_CO_TRY(co_await offsets.catch_up());
-  co_return co_await store_first_edition(in_.config, std::move(connector), std::move(config), !offsets.all().empty(),
-                                         in_.topic_ids);
+  env.read_offsets = on_core([offsets = *slot.offsets] { return offsets.catch_up(); });
 }
 
 rt::task<void> herder::stop_task(task_slot& slot) {
-  if (!std::exchange(slot.is_running, false)) co_return;
+  if (std::exchange(slot.state, slot_state::stopped) != slot_state::running) co_return;
   slot.wishes->ask_for(control::wish::stop);
   bool is_late = false;
   const auto patience = std::chrono::milliseconds(in_.config.integer("task.shutdown.graceful.timeout.ms"));

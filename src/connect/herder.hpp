@@ -100,6 +100,7 @@ class herder final : public config_listener {
   void level_changed(const std::string& logger, const std::string& level) override;
 
  private:
+  enum class slot_state : std::uint8_t;
   struct connector_slot;
   struct task_slot;
 
@@ -119,15 +120,13 @@ class herder final : public config_listener {
   rt::task<void> tend(task_slot& slot);
   rt::task<void> settle(task_slot& slot);
   rt::task<void> start_task(task_slot& slot, const configured_connector& as);
-  /// Adds the edition's settings for the form of the records. An exactly-once source does that on its own thread.
-  [[nodiscard]] rt::task<result<void>> settle_form(environment& env, const task_slot& slot);
+  /// Gives a task's thread the calls of kept_settings.hpp.
+  void connect_kept_settings(environment& env);
+  [[nodiscard]] rt::task<result<void>> keep_settings(const plugin& type, std::string connector, bool has_offsets);
   /// Gives a task's thread access to `options::topic_ids`.
   void connect_topic_ids(environment& env);
   /// Gives an exactly-once task's thread the calls that it makes before it reads.
   void connect_transactions(environment& env, const task_slot& slot);
-  /// Waits for open transactions, and then stores whether the connector begins with an edition.
-  [[nodiscard]] rt::task<result<void>> read_committed_offsets(source_offsets offsets, std::string connector,
-                                                              properties config);
   /// Wraps a call, so that any thread can have it run on the core.
   [[nodiscard]] std::function<std::future<result<void>>()> on_core(std::function<rt::task<result<void>>()> call);
   rt::task<void> stop_task(task_slot& slot);

@@ -394,8 +394,8 @@ result<const plugin*> plugins::find_connector(std::string_view name) {
   if (found != nullptr) return found;
   if (name == "io.debezium.connector.jdbc.JdbcSinkConnector") {
     return fail(errc::not_found,
-                "Debezium's JDBC sink isn't available. Use the SQL sink, io.confluent.connect.jdbc.JdbcSinkConnector, "
-                "with moldau.edition=2027. It has connection.user for connection.username, pk.mode for "
+                "Debezium's JDBC sink isn't available. Use the SQL sink, io.confluent.connect.jdbc.JdbcSinkConnector. "
+                "It has connection.user for connection.username, pk.mode for "
                 "primary.key.mode, pk.fields for primary.key.fields, table.name.format for collection.name.format, and "
                 "auto.create=true with auto.evolve=true for schema.evolution=basic");
   }

@@ -35,7 +35,7 @@ class sink_preview {
       return give_up("No records are shown, because the topics can't be read: " + opened.error().message);
     }
     MOLDAU_TRY(errors_.start());
-    MOLDAU_TRY(pipeline_.start(to_.remark, [this](const std::string& topic) -> result<std::size_t> {
+    MOLDAU_TRY(pipeline_.start([this](const std::string& topic) -> result<std::size_t> {
       MOLDAU_TRY_ASSIGN(const auto ids, consumer_->partitions_of(topic).get());
       return ids.size();
     }));

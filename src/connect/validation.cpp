@@ -7,13 +7,13 @@
 #include <set>
 #include <tuple>
 
-#include "connect/edition.hpp"
 #include "connect/setting_secrets.hpp"
 #include "connect/tasks/chain.hpp"
 #include "connect/tasks/environment.hpp"
 #include "connect/tasks/exactly_once.hpp"
 #include "connect/tasks/topic_rules.hpp"
 #include "connect/worker_keys.hpp"
+#include "core/values/common_settings.hpp"
 
 namespace moldau::connect {
 namespace {
@@ -190,7 +190,7 @@ std::vector<listed_key> common_keys(plugins& known, const plugin& type) {
             .default_value = "",
             .importance = importance::high,
             .doc = "A regular expression for the topics to read, in Java's syntax. New topics are found within "
-                   "consumer.metadata.max.age.ms.",
+                   "three seconds, or within a metadata.max.age.ms that you give its consumer.",
             .check = check_expression},
            "Topics regex", width::wide);
     to.group("Error Handling", 6);
@@ -247,6 +247,22 @@ std::vector<listed_key> common_keys(plugins& known, const plugin& type) {
           .check = [](std::string_view text) { return std::string(text.empty() ? "String must be non-empty" : ""); }},
          "Offsets topic", width::wide);
   return out;
+}
+
+/// The settings of core/values/common_settings.hpp.
+config_definition own_common_keys() {
+  const auto flag = [](std::string_view name, const char* otherwise, const char* doc) {
+    return config_key{.name = std::string(name), .type = config_type::boolean, .default_value = otherwise, .doc = doc};
+  };
+  return {flag(values::common::rows, "true", "Whether a sink gets the rows in change events and documents."),
+          flag(values::common::apply_changes, "true",
+               "Whether a sink upserts and deletes the rows of a table or a keyed view, where it has no other modes."),
+          flag(values::common::typed_values, "true",
+               "Whether dates and decimals keep their types. With false, they have the forms of Java's connectors."),
+          flag(values::common::type_headers, "true",
+               "Whether a source with typed values names the types of its plain JSON in the header moldau.types."),
+          flag(values::common::strict_masks, "true", "Whether a task fails if a mask provably matches nothing."),
+          flag(values::common::iso_times, "false", "Whether a source's plain JSON has dates and times in ISO 8601.")};
 }
 
 /// A plug-in's own properties. Groups count from 0 in Kafka's converters, from 1 elsewhere.
@@ -541,7 +557,7 @@ result<validation> check_connector(plugins& known, const worker_config& worker, 
     one.key.type = is_version ? config_type::string : config_type::class_name;
   }
   // Kafka Connect's clients get the list that they know, unless the configuration has more.
-  for (config_key& key : opt_in_keys()) {
+  for (config_key& key : own_common_keys()) {
     if (config.contains(key.name)) common.push_back({.key = std::move(key)});
   }
   check_keys(std::move(common), config, out);

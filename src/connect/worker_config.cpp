@@ -9,7 +9,6 @@
 #include <utility>
 
 #include "connect/client_traffic.hpp"
-#include "connect/edition.hpp"
 #include "connect/tasks/environment.hpp"
 #include "connect/worker_keys.hpp"
 #include "core/security/sasl/client_settings.hpp"
@@ -47,7 +46,7 @@ void add_common(config_definition& to) {
                 .default_value = "localhost:9092",
                 .importance = importance::high,
                 .doc = "The brokers to contact first"});
-  to.push_back(edition_key());
+
   for (const char* role : {"key.converter", "value.converter"}) {
     to.push_back({.name = role,
                   .type = config_type::class_name,

@@ -31,6 +31,7 @@ constexpr std::string_view fixed_session_key = "session keys are HmacSHA256 keys
 
 /// The first match counts. Other keys are honoured if they are in the worker's definition, or a client's.
 constexpr key_rule worker_key_rules[] = {
+    {"moldau.edition", verdict_kind::ignored, "all connectors have the same defaults now"},
     {"rest.port", verdict_kind::ignored, "listeners has replaced it"},
     {"rest.host.name", verdict_kind::ignored, "listeners has replaced it"},
     {"client.dns.lookup", verdict_kind::ignored, "all addresses of a name are tried", "use_all_dns_ips"},

@@ -18,7 +18,8 @@ endforeach()
 moldau_test(connect.first_start KIND cli SLOW UNITTEST test_first_start ${common})
 moldau_test(connect.stops KIND faults SLOW UNITTEST test_stops ${common})
 foreach(suite rest kafka)
-  moldau_test(connect.${suite} KIND interop UNITTEST test_${suite} REQUIRES interop_peers ${common})
+  moldau_test(connect.${suite} KIND interop UNITTEST test_${suite} REQUIRES interop_peers ${common}
+              ENVIRONMENT MOLDAU_CONNECTORS=${CMAKE_BINARY_DIR}/lib/connectors)
 endforeach()
 moldau_test(connect.secured_kafka KIND interop UNITTEST test_secured_kafka REQUIRES interop_peers ${common}
             ENVIRONMENT MOLDAU_WORD_COUNT=$<TARGET_FILE:streams_word_count>)

@@ -29,7 +29,7 @@ struct source_script {
   /// "line@offset", and "commit N" with the stored offset at that time.
   std::vector<std::string> heard;
   std::atomic<int> starts = 0;
-  /// At the last start. The edition sets it only for a connector that began with it.
+  /// At the last start.
   std::atomic<bool> has_typed_values = false;
   /// While it is set, a poll of task 1 hangs, and ignores the request to stop.
   std::atomic<bool> hangs = false;
@@ -63,7 +63,7 @@ class script_task final : public source_task {
       const std::lock_guard held(script_.mutex);
       if (next_ > 0 && next_ < script_.lines.size() && script_.lines[next_] == "abort") ++next_;
     }
-    script_.has_typed_values = with.flag("moldau.typed.values");
+    script_.has_typed_values = with.text("moldau.typed.values") != "false";
     ++script_.starts;
     return {};
   }
@@ -158,7 +158,9 @@ class ExactlyOnceSource : public ::testing::Test {
   static topic_partition first_of(const std::string& topic) { return {topic, partition_id(0)}; }
   [[nodiscard]] std::vector<std::string> committed(const std::string& topic = "t0") const {
     std::vector<std::string> out;
-    for (const auto& one : cluster_.committed_records(first_of(topic))) out.push_back(one.value.value_or("null"));
+    for (const auto& one : cluster_.committed_records(first_of(topic))) {
+      if (!one.key.value_or("").contains("__moldau_settings")) out.push_back(one.value.value_or("null"));
+    }
     return out;
   }
   [[nodiscard]] std::size_t written(const std::string& topic = "t0") const {
@@ -207,14 +209,15 @@ TEST_F(ExactlyOnceSource, APollsRecordsAndOffsetCommitTogetherAndTheTaskHearsAft
   wait_for_task("RUNNING");
   cluster_.inject({.of = api::end_txn, .times = 100'000, .code = errc::coordinator_not_available});
   add({"a", "b"});
-  ASSERT_TRUE(eventually([&] { return written("connect-offsets") == 1 && cluster_.faults_left() < 99'999; }));
+  // The first record has the connector's kept settings.
+  ASSERT_TRUE(eventually([&] { return written("connect-offsets") == 2 && cluster_.faults_left() < 99'999; }));
   EXPECT_THAT(committed(), IsEmpty());
   EXPECT_THAT(heard(), IsEmpty());
   cluster_.clear_faults();
   ASSERT_TRUE(eventually([&] { return heard().size() == 3; }));
   EXPECT_THAT(heard(), ElementsAre("a@0", "b@1", "commit 2"));
   EXPECT_THAT(committed("connect-offsets"), ElementsAre(R"({"next":2})"));
-  EXPECT_EQ(cluster_.records(first_of("connect-offsets"))[0].producer_id, cluster_.transaction("g-c-0").producer_id);
+  EXPECT_EQ(cluster_.records(first_of("connect-offsets"))[1].producer_id, cluster_.transaction("g-c-0").producer_id);
 }
 
 TEST_F(ExactlyOnceSource, TheTaskEndsTransactionsWithTheBoundaryConnector) {
@@ -411,16 +414,11 @@ TEST_F(ExactlyOnceSource, ATaskWaitsForOffsetsBehindAnOpenTransaction) {
   EXPECT_THAT(committed(), ElementsAre("b", "c"));
 }
 
-/// The parameter: whether the connector has the edition from its beginning.
-class ExactlyOnceEdition : public ExactlyOnceSource, public ::testing::WithParamInterface<bool> {};
-INSTANTIATE_TEST_SUITE_P(Beginnings, ExactlyOnceEdition, ::testing::Bool());
-
-TEST_P(ExactlyOnceEdition, ATaskFencesItsPredecessorBeforeItWaitsForOffsets) {
-  const bool begins_with_edition = GetParam();
+TEST_F(ExactlyOnceSource, ATaskFencesItsPredecessorBeforeItWaitsForOffsets) {
   add({"a"});
-  create({{"moldau.edition", begins_with_edition ? "2027" : "none"}});
+  create();
   ASSERT_TRUE(has_committed(1));
-  create({{"moldau.edition", "2027"}, {"able", "true"}});
+  create({{"able", "true"}});
   ASSERT_TRUE(eventually([&] { return script_.starts == 2; }));
 
   const topic_partition offsets = first_of("connect-offsets");
@@ -439,10 +437,10 @@ TEST_P(ExactlyOnceEdition, ATaskFencesItsPredecessorBeforeItWaitsForOffsets) {
   add({"b"});
   ASSERT_TRUE(has_committed(2));
   EXPECT_THAT(committed(), ElementsAre("a", "b"));
-  EXPECT_EQ(script_.has_typed_values, begins_with_edition);
+  EXPECT_TRUE(script_.has_typed_values);
 }
 
-TEST_F(ExactlyOnceSource, OffsetsBehindAnOpenTransactionShowThatTheConnectorBeganWithoutTheEdition) {
+TEST_F(ExactlyOnceSource, OffsetsBehindAnOpenTransactionShowThatTheConnectorBeganWithOtherDefaults) {
   worker_ = start_worker();
   const topic_partition offsets = first_of("connect-offsets");
   const producer_id other(777);
@@ -454,15 +452,13 @@ TEST_F(ExactlyOnceSource, OffsetsBehindAnOpenTransactionShowThatTheConnectorBega
                         .is_transactional = true})
       .value();
   add({"a", "b"});
-  create({{"moldau.edition", "2027"}});
+  create();
   worker_->wait_for("/connectors/c/tasks/0/status",
                     [](const json& one) { return one.value("trace", "").contains("open transactions"); });
   cluster_.end_transaction(offsets, other, true).value();
   ASSERT_TRUE(has_committed(1));
   EXPECT_THAT(committed(), ElementsAre("b"));
   EXPECT_FALSE(script_.has_typed_values);
-  worker_->wait_for("/connectors/c/tasks/0/status",
-                    [](const json& one) { return one.value("trace", "").contains("began without the edition"); });
 }
 
 TEST_F(ExactlyOnceSource, AnOwnOffsetsTopicIsInTheTransactionAndTheWorkersGetsACopy) {
@@ -471,7 +467,7 @@ TEST_F(ExactlyOnceSource, AnOwnOffsetsTopicIsInTheTransactionAndTheWorkersGetsAC
   ASSERT_TRUE(has_committed(1, "connect-offsets"));
   EXPECT_THAT(committed("own"), ElementsAre(R"({"next":1})"));
   EXPECT_TRUE(cluster_.records(first_of("own"))[0].is_transactional);
-  EXPECT_FALSE(cluster_.records(first_of("connect-offsets"))[0].is_transactional);
+  EXPECT_FALSE(cluster_.records(first_of("connect-offsets"))[1].is_transactional);
   cluster_.append(first_of("connect-offsets"), {.key = R"(["c",{"task":"0"}])", .value = R"({"next":0})"}).value();
   restart_task();
   add({"b"});

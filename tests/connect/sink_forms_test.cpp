@@ -68,24 +68,25 @@ TEST_F(SinkForms, PlainJsonWithTextKeysNeedsNoSetting) {
   EXPECT_EQ(values::to_json(last.value), R"({"price":12.50})");
 }
 
-TEST_F(SinkForms, OnlyASinkWithoutANamedConverterReplacesNullsAsJsonConverterDoes) {
+TEST_F(SinkForms, ANullBecomesItsDefaultOnlyOnRequest) {
   for (const char* topic : {"forms-default", "forms-null"}) {
     append(topic, {}, R"({"schema":{"type":"int32","optional":true,"default":7},"payload":null})");
   }
   start_worker();
-  configure_sink("forms-default");
-  configure_sink("forms-null", {{"value.converter", "moldau.connect.AutoConverter"}});
+  configure_sink("forms-default", {{"value.converter.replace.null.with.default", "true"}});
+  configure_sink("forms-null");
   EXPECT_EQ(memory::at("forms-default").wait_for(1).at(0).value, value(7));
   EXPECT_TRUE(memory::at("forms-null").wait_for(1).at(0).value.is_null());
 }
 
-TEST_F(SinkForms, TheAdviceForTextNumbersAndWindowsWorksWordForWord) {
+TEST_F(SinkForms, TextNeedsNoSettingAndTheAdviceForNumbersAndWindowsWorksWordForWord) {
   const std::string seven("\0\0\0\0\0\0\0\7", 8);
   append("forms-text", {}, "a line");
   append("forms-count", "tea", seven);
   append("forms-window", "tea" + seven, "1");
   start_worker();
-  EXPECT_EQ(follow_advice("forms-text").value.text(), "a line");
+  configure_sink("forms-text");
+  EXPECT_EQ(memory::at("forms-text").wait_for(1).at(0).value.text(), "a line");
   EXPECT_EQ(follow_advice("forms-count").value.integer(), 7);
   EXPECT_EQ(values::to_json(follow_advice("forms-window").key), R"({"key":"tea","window_start":7})");
 }
@@ -96,15 +97,18 @@ TEST_F(SinkForms, ANamedConverterDetectsNothingAndItsAdviceWorks) {
   EXPECT_EQ(follow_advice("forms-named").value["a"].integer(), 1);
 }
 
-TEST_F(SinkForms, ASinkThatSkipsBadRecordsDetectsNothingAndHasDeadLettersOnOneBroker) {
+TEST_F(SinkForms, ASinkSkipsOnlyBadRecordsAndHasDeadLettersOnOneBroker) {
+  append("forms-skip", {}, R"({"a":)");
   append("forms-skip", {}, R"({"a":1})");
   append("forms-skip", {}, R"({"schema":null,"payload":{"a":2}})");
   start_worker();
   configure_sink("forms-skip", {{"errors.tolerance", "all"}, {"errors.deadletterqueue.topic.name", "dead"}});
-  EXPECT_EQ(memory::at("forms-skip").wait_for(1).at(0).value["a"].integer(), 2);
+  const std::vector<record> kept = memory::at("forms-skip").wait_for(2);
+  EXPECT_EQ(kept.at(0).value["a"].integer(), 1);
+  EXPECT_EQ(kept.at(1).value["a"].integer(), 2);
   const topic_partition dead{"dead", partition_id(0)};
   worker_->wait_for("/connectors", [&](const json&) { return !cluster_.records(dead).empty(); });
-  EXPECT_EQ(cluster_.records(dead).at(0).value, R"({"a":1})");
+  EXPECT_EQ(cluster_.records(dead).at(0).value, R"({"a":)");
 }
 
 TEST_F(SinkForms, AnErrorNamesItsCauseFieldAndRecord) {

@@ -99,7 +99,7 @@ TEST_F(SourceTest, AMissingRightIsNoBadRecord) {
   refuse(other_, ::moldau::testing::api::produce, errc::topic_authorization_failed);
   put({{"errors.tolerance", "all"}, {"producer.override.bootstrap.servers", other_.bootstrap_servers().front()}});
   EXPECT_EQ(await_trace()["state"], "FAILED");
-  EXPECT_TRUE(records_of("connect-offsets").empty());
+  EXPECT_EQ(records_of("connect-offsets").size(), 1U) << "only the connector's kept settings";
 }
 
 TEST_F(SourceTest, SaysSoWhileTheBrokersTakeNoRecords) {

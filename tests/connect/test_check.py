@@ -94,7 +94,7 @@ class Check(unittest.TestCase):
         done = self.check({"connector.class": "io.confluent.connect.jdbc.JdbcSourceConnector", "mode": "incrementing",
                            "connection.url": f"${{file:{self.folder}/secrets:url}}", "incrementing.column.name": "id",
                            "topic.prefix": "shop-"}, "--worker-config", worker)
-        self.assertEqual([{"topic": "shop-items", "key": None, "value": {"id": 7, "name": "tea"}}],
+        self.assertEqual([{"topic": "shop-items", "key": {"id": 7}, "value": {"id": 7, "name": "tea"}}],
                          [json.loads(line) for line in done.lines])
 
     def test_a_sink_that_cannot_connect_fails_without_showing_its_password(self):
@@ -137,12 +137,11 @@ class SinkPreview(WithBroker):
         self.assertNotIn("checked", self.ok("group", "list").out)
 
     def test_another_sink_shows_its_records_and_sends_no_dead_letters(self):
-        self.ok("produce", "mixed", "-p", 0, "-k", "tea", stdin='damaged\n{"id":1}\n')
+        self.ok("produce", "mixed", "-p", 0, "-k", "tea", stdin='{damaged\n{"id":1}\n')
         sink = {"connector.class": "FileStreamSink", "topics.regex": "mix.*", "format": "json",
                 "file": str(self.folder / "out.txt")}
         self.assertIn("isn't JSON", self.check(sink, code=1).err)
-        done = self.check(sink | {"errors.tolerance": "all", "errors.deadletterqueue.topic.name": "dead",
-                                  "key.converter": "AutoConverter", "value.converter": "AutoConverter"})
+        done = self.check(sink | {"errors.tolerance": "all", "errors.deadletterqueue.topic.name": "dead"})
         self.assertEqual(done.json, {"topic": "mixed", "key": "tea", "value": {"id": 1}})
         self.assertIn("would skip 1", done.err)
         self.assertNotIn("dead", self.ok("topic", "list").out)

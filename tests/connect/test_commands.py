@@ -120,9 +120,9 @@ class Commands(FaultTest):
         self.wait_for_status("Note:", False)
 
     def test_a_sink_says_that_it_has_skipped_every_record(self):
-        self.tool(self.broker, "produce", "orders", "-K", "|", stdin='a|{"id":1}\n')
+        self.tool(self.broker, "produce", "orders", "-K", "|", stdin='a|{"id":\n')
         self.create("copy", {"connector.class": "FileStreamSink", "topics": "orders", "file": str(self.folder / "copy"),
-                             "errors.tolerance": "all"})
+                             "format": "json", "errors.tolerance": "all"})
         self.wait_for_status("Note: Every record so far was bad")
         self.tool(self.broker, "produce", "orders", stdin='{"schema":null,"payload":1}\n')
         self.wait_for_status("Note:", False)

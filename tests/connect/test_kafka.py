@@ -1,10 +1,14 @@
 """Kafka Connect's workers on moldau's broker, moldau's on Apache Kafka, and both in one group."""
 
+import os
 import shutil
+import sqlite3
 import tempfile
 import unittest
+from contextlib import closing
 from pathlib import Path
 
+from testbed.guide import settings
 from testbed.node import Node
 from testbed.ports import free_port, free_ports
 from testbed.waiting import wait_until
@@ -29,8 +33,9 @@ class Copying(unittest.TestCase):
         self.addCleanup(broker.kill)
         return broker.start()
 
-    def launch_worker(self, kind: str, broker: Node, port: int) -> Worker:
-        worker = Worker(kind, self.folder, broker.bootstrap, port, "workers", TIMES)
+    def launch_worker(self, kind: str, broker: Node, port: int, group: str = "workers",
+                      more: dict | None = None) -> Worker:
+        worker = Worker(kind, self.folder, broker.bootstrap, port, group, TIMES | (more or {}))
         self.addCleanup(worker.kill)
         self.workers.append(worker)
         return worker.launch()
@@ -77,6 +82,28 @@ class Copying(unittest.TestCase):
         self.create_connectors(worker)
         self.copy_more()
         self.assertEqual(worker.stop(), 0)
+
+    def test_workers_in_two_groups_feed_each_other(self) -> None:
+        broker = self.start_broker("moldau")
+        ports = free_ports(2)
+        lines = settings("kafka-worker.md", "consumer.isolation.level")
+        own = {"key.converter": None, "value.converter": None, "plugin.path": os.environ["MOLDAU_CONNECTORS"]}
+        kafkas = self.launch_worker("kafka", broker, ports[0], "java", lines)
+        ours = self.launch_worker("moldau", broker, ports[1], "native", own).wait_until_ready()
+        database = {"connection.url": f"jdbc:sqlite:{self.folder}/lines.db"}
+        (self.folder / "log.txt").write_text("tea\n")
+        with closing(sqlite3.connect(self.folder / "lines.db")) as file:
+            file.execute("CREATE TABLE lines (id INTEGER PRIMARY KEY, record_value TEXT)")
+        ours.create("store", database | {"connector.class": "JdbcSink", "topics": "lines"})
+        ours.create("read", database | {"connector.class": "JdbcSource", "mode": "incrementing", "topic.prefix": "read-",
+                                        "incrementing.column.name": "id", "table.whitelist": "lines",
+                                        "poll.interval.ms": 200})
+        kafkas.wait_until_ready()
+        kafkas.create("log", {"connector.class": FILE_SOURCE, "file": self.folder / "log.txt", "topic": "lines"})
+        copy = self.folder / "copy.txt"
+        kafkas.create("copy", {"connector.class": FILE_SINK, "file": copy, "topics": "read-lines"})
+        self.until("the line has passed both workers twice",
+                   lambda: copy.exists() and copy.read_text() == "Struct{id=1,record_value=tea}\n")
 
     def test_kafkas_worker_runs_on_moldaus_broker_and_shares_its_work_with_moldaus(self) -> None:
         broker = self.start_broker("moldau")

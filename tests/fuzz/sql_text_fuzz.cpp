@@ -5,8 +5,8 @@
 #include <string_view>
 
 #include "connectors/common/sql/url.hpp"
-#include "connectors/sql/column_fit.hpp"
-#include "connectors/sql/postgres_values.hpp"
+#include "connectors/sql/dialects/column_fit.hpp"
+#include "connectors/sql/dialects/postgres_values.hpp"
 #include "core/base/assert.hpp"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {

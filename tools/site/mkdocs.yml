@@ -50,9 +50,9 @@ nav:
   - Build:
       - Connect:
           - guide/connect/index.md
-          - guide/connect/editions.md
           - guide/connect/runtime.md
           - guide/connect/exactly-once.md
+          - guide/connect/kafka-worker.md
           - guide/connect/transforms.md
           - guide/connect/formats.md
           - guide/connect/registry-converters.md
@@ -149,6 +149,10 @@ nav:
       - reference/schema-registry.md
       - Connect worker: reference/connect-worker.md
       - Connectors: [CONNECTORS]
+      - reference/sql-connectors.md
+      - reference/change-capture.md
+      - reference/sinks.md
+      - reference/connect-behaviour.md
       - Transforms: reference/transforms.md
       - Converters: reference/converters.md
       - reference/commands.md

@@ -18,6 +18,7 @@ class capture_task : public connect::source_task {
   void stop() override { reader_.reset(); }
 
  protected:
+  [[nodiscard]] bool has_stored_offset() const { return !stored_offset_.is_null(); }
   using reader_pointer = std::unique_ptr<change_reader>;
 
   /// Call it from `start`. `connector` is the name in `source`.

@@ -4,7 +4,6 @@
 
 #include "cdc/core/hash_mask.hpp"
 #include "common/assert.hpp"
-#include "core/values/opt_in_settings.hpp"
 
 namespace moldau::connectors::cdc {
 
@@ -79,10 +78,11 @@ result<std::shared_ptr<captured_table>> captured_table::make(table_description d
   }
   MOLDAU_TRY(out->choose_columns());
   MOLDAU_TRY(out->choose_key());
+  MOLDAU_TRY(out->mask_key());
   for (std::size_t i = 0; i < out->columns().size(); ++i) {
     schema& type = out->field_schemas_[i];
     if (setup.options.all.flag("all.fields.optional") && !out->is_key(i)) type = type.optional();
-    if (out->needs(i) && (!type.is_optional() || type.default_value())) {
+    if (out->needs(i) && !type.is_optional()) {
       out->watched_.push_back(i);
     }
   }
@@ -165,6 +165,32 @@ result<void> captured_table::choose_key() {
   return {};
 }
 
+result<void> captured_table::mask_key() {
+  // A shorter hash would give different rows the same key.
+  constexpr std::int32_t hash_characters_min = 16;
+  const settings& with = setup_.options.all;
+  if (is_set_to(with, "masked.key.handling.mode", "readable")) return {};
+  for (const std::size_t column : key_columns_) {
+    MOLDAU_TRY_ASSIGN(const bool is_excluded,
+                      matches_any_name(setup_.options.columns.excluded, "." + columns()[column].name));
+    const auto field = std::ranges::find(fields_, column, &value_field::column);
+    const column_rewrite* const rewrite = field == fields_.end() ? nullptr : field->rewrite;
+    if (!is_excluded && (rewrite == nullptr || !rewrite->is_mask)) continue;
+    const std::int32_t length = columns()[column].converter.type().precision;
+    const bool can_hash = rewrite != nullptr && rewrite->hash && (length == 0 || length >= hash_characters_min);
+    if (can_hash && !is_set_to(with, "masked.key.handling.mode", "fail")) {
+      hashed_keys_.push_back(*field);
+      continue;
+    }
+    return fatal(
+        "The column " + id().text() + "." + columns()[column].name +
+        " is masked or excluded, but would be readable in the records' key. " +
+        (can_hash ? "Set masked.key.handling.mode=hash, which gives every row a new key. Or choose" : "Choose") +
+        " other columns with message.key.columns, or accept it with masked.key.handling.mode=readable");
+  }
+  return {};
+}
+
 bool captured_table::has_unique_record_key() const {
   return !unique_key().empty() && std::ranges::all_of(unique_key(), [&](const std::string& name) {
     return std::ranges::any_of(key_columns_, [&](std::size_t column) {
@@ -184,7 +210,12 @@ void captured_table::make_schemas() {
     return adjusted_name(columns()[column].name, options.field_names, false);
   };
   schema_parts key = structure(".Key");
-  for (const std::size_t column : key_columns_) key.fields.emplace_back(field_name(column), field_schemas_[column]);
+  for (const std::size_t column : key_columns_) {
+    const bool is_hashed = std::ranges::contains(hashed_keys_, column, &value_field::column);
+    const schema& type = field_schemas_[column];
+    // A hash is no UUID.
+    key.fields.emplace_back(field_name(column), is_hashed ? schema::string().optional(type.is_optional()) : type);
+  }
   if (!key_columns_.empty()) key_schema_ = schema(key);
   is_key_schema_new_ = true;
 
@@ -253,29 +284,25 @@ void captured_table::admit(std::span<const value> row) {
     const std::size_t column = watched_[at];
     if (!row[column].is_null()) continue;
     schema& type = field_schemas_[column];
-    if (type.is_optional()) {
-      if (!setup_.options.all.flag(values::opt_in::keep_nulls)) {
-        setup_.warn("The column " + id().text() + "." + columns()[column].name +
-                    " holds NULL and has a default. A named JsonConverter, and transforms such as Cast, write the "
-                    "default instead, unless they have replace.null.with.default=false");
-      }
-    } else {
-      schema_parts parts = type.parts();
-      parts.is_optional = true;
-      // The converter would replace the null by it.
-      parts.default_value.reset();
-      type = schema(parts);
-      make_schemas();
-    }
+    schema_parts parts = type.parts();
+    parts.is_optional = true;
+    // A converter may replace the null by it.
+    parts.default_value.reset();
+    type = schema(parts);
+    make_schemas();
     watched_.erase(watched_.begin() + static_cast<std::ptrdiff_t>(at--));
   }
 }
 
 value captured_table::key_of(std::span<const value> row) const {
   if (key_columns_.empty()) return {};
-  if (key_columns_.size() == 1) return value::structure(key_schema_, row.subspan(key_columns_[0], 1));
+  if (key_columns_.size() == 1 && hashed_keys_.empty())
+    return value::structure(key_schema_, row.subspan(key_columns_[0], 1));
   parts_.clear();
-  for (const std::size_t column : key_columns_) parts_.push_back(row[column]);
+  for (const std::size_t column : key_columns_) {
+    const auto hashed = std::ranges::find(hashed_keys_, column, &value_field::column);
+    parts_.push_back(hashed == hashed_keys_.end() ? row[column] : rewritten(row[column], *hashed->rewrite, column));
+  }
   return value::structure(key_schema_, parts_);
 }
 

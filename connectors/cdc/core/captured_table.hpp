@@ -112,6 +112,8 @@ class captured_table {
   [[nodiscard]] result<bool> matches_any_name(const pattern_list& patterns, const std::string& suffix) const;
   result<void> choose_columns();
   result<void> choose_key();
+  /// Hashes the key's hashed columns. Errors: another mask or an exclusion names a column of the key.
+  result<void> mask_key();
   void make_schemas();
   [[nodiscard]] result<void> refuse(std::span<value> row, std::size_t column, const error& why) const;
   [[nodiscard]] value rewritten(const value& one, const column_rewrite& how, std::size_t column) const;
@@ -125,6 +127,7 @@ class captured_table {
   std::vector<std::uint8_t> is_needed_;
   std::vector<std::size_t> key_columns_;
   std::vector<value_field> fields_;
+  std::vector<value_field> hashed_keys_;
   /// The value has all columns as they are.
   bool is_plain_ = false;
   /// Of each column.

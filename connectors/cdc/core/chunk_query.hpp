@@ -14,6 +14,8 @@ struct snapshot_request {
   std::string surrogate_key = {};
   /// The topic already has these rows, and their records shall say so.
   bool is_marked_as_resent = false;
+  /// The table has replaced another one of its name, so the record of a TRUNCATE precedes its rows.
+  bool truncates = false;
 
   friend bool operator==(const snapshot_request&, const snapshot_request&) = default;
 };

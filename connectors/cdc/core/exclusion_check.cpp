@@ -4,7 +4,7 @@
 #include <string_view>
 #include <vector>
 
-#include "core/values/opt_in_settings.hpp"
+#include "core/values/common_settings.hpp"
 
 namespace moldau::connectors::cdc {
 
@@ -82,7 +82,7 @@ result<void> exclusion_check::run(const capture_options& options, std::span<cons
     std::string text = subject + (one.is_of_columns ? " matches no column" : " matches no table");
     if (const std::string proof = prove_mistake(one, all, options); !proof.empty()) {
       text += ". " + proof;
-      if (options.all.flag(values::opt_in::strict_masks)) {
+      if (values::common::is_on(options.all, values::common::strict_masks)) {
         return fatal(text + ". To go on regardless, set moldau.strict.masks=false");
       }
     }

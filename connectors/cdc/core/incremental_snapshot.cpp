@@ -14,6 +14,7 @@ constexpr std::string_view request_table_key = "incremental_snapshot_collections
 constexpr std::string_view request_filter_key = "incremental_snapshot_collections_additional_condition";
 constexpr std::string_view request_surrogate_key = "incremental_snapshot_collections_surrogate_key";
 constexpr std::string_view request_resent_key = "moldau_resent";
+constexpr std::string_view request_truncates_key = "moldau_truncates";
 constexpr std::string_view chunk_position_key = "moldau_chunk_position";
 constexpr std::string_view paused_key = "moldau_snapshot_paused";
 constexpr std::string_view signals_key = "moldau_signals";
@@ -87,7 +88,8 @@ result<void> incremental_snapshot::restore(const value& offset) {
     requests_.push_back({.table = std::string(one[request_table_key].text()),
                          .filter = std::string(one[request_filter_key].text()),
                          .surrogate_key = std::string(one[request_surrogate_key].text()),
-                         .is_marked_as_resent = one[request_resent_key].boolean()});
+                         .is_marked_as_resent = one[request_resent_key].boolean(),
+                         .truncates = one[request_truncates_key].boolean()});
   }
   position_ = chunk_position::from_json(offset[chunk_position_key].text());
   is_paused_ = offset[paused_key].boolean();
@@ -108,6 +110,7 @@ void incremental_snapshot::store_state() {
                                          {request_filter_key, or_null(one.filter)},
                                          {request_surrogate_key, or_null(one.surrogate_key)}};
     if (one.is_marked_as_resent) entries.emplace_back(request_resent_key, true);
+    if (one.truncates) entries.emplace_back(request_truncates_key, true);
     requests.push_back(value::map(entries));
   }
   is_paused_ = is_paused_ && !requests_.empty();
@@ -285,6 +288,8 @@ result<void> incremental_snapshot::read_chunk() {
     return {};
   }
   held_chunk held{.table = read->table, .source = source_->source(), .end = read->end, .is_last = read->is_last};
+  // The snapshot reads again whatever the stream has sent of the new table so far.
+  if (requests_.front().truncates && position_.after.empty()) writer_.add_truncation(*held.table, held.source);
   for (const text_row& cells : read->rows) {
     held_row& row = held.rows.emplace_back();
     row.values.resize(held.table->columns().size());

@@ -194,15 +194,15 @@ config_definition capture_keys(std::int32_t default_port, std::string_view space
       flag_key("tombstones.on.delete", true, "Sends a record without a value after each delete"),
       {.name = "skipped.operations",
        .type = config_type::list,
-       .default_value = "t",
-       .doc = "Operations that send no record: c, u, d, t (truncate), or none",
+       .doc = "Operations that send no record: c, u, d, t (truncate), or none. Default: none, but t with a transform "
+              "other than RegexRouter",
        .choices = {"c", "u", "d", "t", "none"}},
       flag_key("skip.messages.without.change", false, "Skips updates that change no captured column"),
-      choice_key("migration.handling.mode", {"warn", "snapshot"},
+      choice_key("migration.handling.mode", {"snapshot", "warn"},
                  "With snapshot, a table is read again after a statement that changes its rows without the log"),
-      flag_key(
-          "mark.resent.rows", false,
-          "Gives the rows of such a snapshot the header __moldau.resent, so that a sink doesn't insert them twice"),
+      choice_key("masked.key.handling.mode", {"hash", "fail", "readable"},
+                 "For a masked or excluded column of the key. With hash, a hashed column is hashed in the key too, and "
+                 "any other fails the task"),
       flag_key("all.fields.optional", false,
                "Makes every field outside the key optional, so that schemas stay compatible through migrations"),
       flag_key("provide.transaction.metadata", false, "Sends records for the start and end of each transaction"),
@@ -269,6 +269,13 @@ result<capture_options> capture_options::from(const settings& with, std::string_
   out.snapshot = std::min(chosen<snapshot_mode>(all, "snapshot.mode", snapshot_choices), snapshot_mode::no_data);
   for (const std::string& one : all.list("skipped.operations")) {
     if (one != "none") out.skipped_operations += one;
+  }
+  // A topic of rows has no form for the record of a TRUNCATE.
+  const auto is_router = [&](const std::string& name) {
+    return trim(all.text("transforms." + name + ".type")).ends_with("RegexRouter");
+  };
+  if (!all.has("skipped.operations") && !std::ranges::all_of(all.list("transforms"), is_router)) {
+    out.skipped_operations = "t";
   }
   out.has_tombstones = all.flag("tombstones.on.delete");
   out.skips_unchanged = all.flag("skip.messages.without.change");

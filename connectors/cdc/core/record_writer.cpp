@@ -116,6 +116,12 @@ value record_writer::envelope(const captured_table& table, const value& operatio
                           {before, after, source, transaction, operation, now_ns / 1'000'000, now_ns / 1000, now_ns});
 }
 
+void record_writer::add_truncation(const captured_table& table, const value& source) {
+  record& out = append_row(table, {}, {});
+  out.value_schema = table.envelope_schema();
+  out.value = envelope(table, "t", {}, {}, source, {});
+}
+
 void record_writer::begin_transaction() {
   is_in_transaction_ = true;
   event_count_ = 0;

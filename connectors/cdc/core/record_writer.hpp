@@ -100,6 +100,8 @@ class record_writer {
   void add(record one, value offset, bool has_context_headers);
   /// The result is valid until the next record is added.
   record& add_read(const captured_table& table, value key, const value& row, const value& source, value offset);
+  /// The record of a TRUNCATE that has no place in the log.
+  void add_truncation(const captured_table& table, const value& source);
   /// An offset without a record. The worker stores it before it polls again.
   void add_checkpoint(value offset);
   /// `offset` may be null.

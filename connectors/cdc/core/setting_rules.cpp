@@ -28,7 +28,7 @@ constexpr sql::parameter_rule setting_rules[] = {
      "Java classes can't be loaded"},
     {treatment::refused, "snapshot.query.mode", "select_all", "Use snapshot.select.statement.overrides"},
     {treatment::ignored, "column.propagate.source.type datatype.propagate.source.type", "",
-     "Schemas get no __debezium.source.column parameters. With moldau.edition=2027, the SQL sink creates the source's "
+     "Schemas get no __debezium.source.column parameters. The SQL sink creates the source's "
      "types without them"},
     {treatment::ignored, "include.schema.comments", "false", "Schemas don't carry comments"},
     {treatment::refused, "replica.identity.autoset.values", "", "Run ALTER TABLE ... REPLICA IDENTITY yourself"},

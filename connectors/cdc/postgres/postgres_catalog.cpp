@@ -2,7 +2,7 @@
 
 #include <limits>
 
-#include "core/values/opt_in_settings.hpp"
+#include "core/values/common_settings.hpp"
 
 namespace moldau::connectors::cdc {
 
@@ -103,7 +103,8 @@ result<postgres_catalog::resolved_type> postgres_catalog::resolve_named(const st
   resolved_type out;
   const auto* const known = std::ranges::find(postgres_types, name, &named_type::name);
   const bool is_plain_text = name == "text" || name == "varchar" || name == "bpchar";
-  const std::string postgres_type = all.flag(values::opt_in::typed_values) && !is_plain_text ? name : "";
+  const std::string postgres_type =
+      values::common::is_on(all, values::common::typed_values) && !is_plain_text ? name : "";
   out.type.postgres_type = postgres_type;
   if (is_plain_text && modifier > 4) out.type.precision = modifier - 4;
   if (known == std::end(postgres_types)) {

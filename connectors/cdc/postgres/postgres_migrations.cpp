@@ -1,6 +1,7 @@
 #include "cdc/postgres/postgres_migrations.hpp"
 
 #include <map>
+#include <set>
 
 #include "cdc/core/migrations.hpp"
 #include "cdc/postgres/postgres_definitions.hpp"
@@ -76,11 +77,14 @@ bool was_out_of_publication(const table_history& of) {
   return true;
 }
 
+bool replaces_other_table(const table_history& of) {
+  return of.had_namesake || (of.before != nullptr && of.before->oid != of.now.shape.oid);
+}
+
 /// Describes a migration that can also remove rows. Empty if there was none.
 std::string describe_table_change(const table_history& of) {
   const table_shape& now = of.now.shape;
-  if (of.had_namesake || (of.before != nullptr && of.before->oid != now.oid))
-    return "was replaced by another table of that name";
+  if (replaces_other_table(of)) return "was replaced by another table of that name";
   if (of.before == nullptr && of.is_old) return "was renamed or newly included";
   // A new table's first file is named after it.
   if (!of.now.table.is_partitioned && now.file != (of.before != nullptr ? of.before->file : std::to_string(now.oid))) {
@@ -145,16 +149,16 @@ std::optional<table_migration> find_migration(const table_history& of) {
   if (description.empty() && of.had_renamed_label) description = "has had an enum's label that was renamed";
   if (description.empty()) return std::nullopt;
   return table_migration{of.now.table, std::move(description), may_have_lost_rows,
-                         of.before != nullptr || of.had_namesake || !of.streamed.empty()};
+                         of.before != nullptr || of.had_namesake || !of.streamed.empty(), replaces_other_table(of)};
 }
 
-table_history history_of(const defined_table& now, const catalog_shapes& known, const capture_options& options) {
+table_history history_of(const defined_table& now, const catalog_shapes& known, bool is_published_by_connector) {
   const std::string name = shape_name(now.table.id);
   const auto before = known.tables.find(name);
   table_history out{.now = now,
                     .before = before == known.tables.end() ? nullptr : &before->second,
                     .is_old = now.table.oid <= known.table_oid_max.value_or(0),
-                    .is_published_by_connector = is_set_to(options.all, "publication.autocreate.mode", "filtered")};
+                    .is_published_by_connector = is_published_by_connector};
   for (const streamed_relation& one : known.streamed) {
     const bool is_same_table = one.oid == now.table.oid;
     if (is_same_table && one.name == name) out.streamed.push_back(&one);
@@ -233,13 +237,14 @@ result<migration_check> check_migrations_in_transaction(postgres_session& sessio
   // The definitions' hashes cover these labels from now on.
   MOLDAU_TRY_ASSIGN(const auto relabelled, find_renamed_labels(session, known.labels));
   migration_check out{.shapes = {.label_oid_max = now.label_oid_max, .publication_version = now.publication_version}};
+  MOLDAU_TRY_ASSIGN(const bool is_maintained, maintains_publication(session, options));
   std::uint32_t oid_max = 0;
   for (const catalog_table& one : now.all) oid_max = std::max(oid_max, one.oid);
   out.shapes.table_oid_max = oid_max;
   for (const auto& [oid, table] : now.captured) {
     table_shape& shape = out.shapes.tables[shape_name(table.table.id)] = table.shape;
     if (!known.table_oid_max) continue;
-    table_history history = history_of(table, known, options);
+    table_history history = history_of(table, known, is_maintained);
     history.had_renamed_label = relabelled.contains(oid);
     shape = next_shape(history);
     std::optional<table_migration> found = find_migration(history);
@@ -278,6 +283,7 @@ result<std::vector<snapshot_request>> handle_migrations(postgres_session& sessio
   MOLDAU_TRY_ASSIGN(const auto streamed, prepare_publication(session, setup, false));
   // Whether the topic has had all rows of the table.
   std::map<table_id, bool> wanted;
+  std::set<table_id> replaced;
   for (const table_migration& one : check.found) {
     if (!one.table.is_logged) {
       setup.warn("The table " + one.table.id.text() + " is UNLOGGED, so its changes don't arrive");
@@ -287,13 +293,16 @@ result<std::vector<snapshot_request>> handle_migrations(postgres_session& sessio
       return each.oid == one.table.oid || (each.is_partitioned && one.table.descends_from(each));
     });
     if (owner == streamed.end()) continue;
-    // A table that is added to the publication is read anyway.
-    if (report_migration(setup, one.table.id, one.description, one.may_have_lost_rows, owner->awaits_publication))
+    const bool truncates = one.is_replacement && owner->oid == one.table.oid && !setup.options.skips('t');
+    if (truncates) replaced.insert(owner->id);
+    // A table that is added to the publication is read anyway, but without a truncation.
+    if (report_migration(setup, one.table.id, one.description, one.may_have_lost_rows && !truncates,
+                         owner->awaits_publication && !truncates)) {
       wanted.try_emplace(owner->id, true).first->second &= one.was_captured;
+    }
   }
-  const bool marks_rows = setup.options.all.flag("mark.resent.rows");
   for (const auto& [table, is_resent] : wanted) {
-    out.push_back({.table = table.text(), .is_marked_as_resent = marks_rows && is_resent});
+    out.push_back({.table = table.text(), .is_marked_as_resent = is_resent, .truncates = replaced.contains(table)});
   }
   return out;
 }

@@ -16,6 +16,8 @@ struct table_migration {
   bool may_have_lost_rows = false;
   /// The topic has had rows of a table with this name.
   bool was_captured = true;
+  /// It has taken the name of another table.
+  bool is_replacement = false;
 };
 
 struct migration_check {

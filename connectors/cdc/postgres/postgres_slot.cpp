@@ -46,19 +46,33 @@ void warn_of_descendants(const std::vector<published_table>& captured, const cap
   }
 }
 
+/// The comment of a publication that a connector without `publication.autocreate.mode` has created.
+constexpr std::string_view own_publication_comment = "Created and extended by moldau Connect";
+
+bool blocks_writes_if_published(const catalog_table& table) {
+  return !table.has_identity && table.is_logged && !table.is_partitioned;
+}
+
+bool may_publish_without_identity(const capture_setup& setup) {
+  return is_set_to(setup.options.all, "missing.identity.handling.mode", "publish");
+}
+
+std::string describe_missing_identities(const std::vector<std::string>& names) {
+  return "PostgreSQL would refuse UPDATE and DELETE on these tables once they are published: " + join(names) +
+         ". Give each a primary key that isn't deferrable, or REPLICA IDENTITY FULL. From PostgreSQL 18 on, that "
+         "identity can't have a generated column, so use REPLICA IDENTITY DEFAULT there. You can also leave them out "
+         "with table.exclude.list and without publication.autocreate.mode=all_tables. If they only get inserts, set "
+         "missing.identity.handling.mode=publish";
+}
+
 template <typename Table>
-void warn_of_missing_identities(const std::vector<Table>& published, const capture_setup& setup) {
+result<void> check_identities(const std::vector<Table>& published, const capture_setup& setup) {
   std::vector<std::string> names;
   for (const catalog_table& one : published) {
-    if (!one.has_identity && one.is_logged && !one.is_partitioned) names.push_back(one.id.text());
+    if (blocks_writes_if_published(one)) names.push_back(one.id.text());
   }
-  if (names.empty()) return;
-  setup.warn(
-      "Once they are published, PostgreSQL refuses UPDATE and DELETE on these tables, which have no primary key "
-      "that isn't deferrable: " +
-      join(names) +
-      ". Give them a key or REPLICA IDENTITY FULL, or leave them out with table.include.list and "
-      "publication.autocreate.mode=filtered");
+  if (names.empty() || may_publish_without_identity(setup)) return {};
+  return fatal(describe_missing_identities(names));
 }
 
 std::string table_list(const std::vector<published_table>& tables) {
@@ -79,18 +93,30 @@ result<void> create_publication(postgres_session& session, const capture_setup& 
   }
   std::string statement = "CREATE PUBLICATION " + postgres_name(publication_name(setup));
   if (is_mode("all_tables")) {
-    warn_of_missing_identities(all, setup);
+    MOLDAU_TRY(check_identities(all, setup));
     statement += " FOR ALL TABLES";
-  } else if (is_mode("filtered")) {
+  } else if (!is_mode("no_tables")) {
     const std::string names = table_list(captured);
-    if (names.empty())
+    if (names.empty() && is_mode("filtered"))
       return fatal(
           "No table matches the connector's filters, so the publication would be empty. In table.include.list, a name "
           "includes its schema, as in public.orders");
-    warn_of_missing_identities(captured, setup);
-    statement += " FOR TABLE " + names;
+    // A partitioned table is published with its partitions.
+    std::vector<catalog_table> published;
+    for (const catalog_table& one : all) {
+      const auto covers = [&](const catalog_table& each) {
+        return each.oid == one.oid || (each.is_partitioned && one.descends_from(each));
+      };
+      if (std::ranges::any_of(captured, covers)) published.push_back(one);
+    }
+    MOLDAU_TRY(check_identities(published, setup));
+    if (!names.empty()) statement += " FOR TABLE " + names;
   }
   if (with.flag("publish.via.partition.root")) statement += " WITH (publish_via_partition_root = true)";
+  if (!with.has("publication.autocreate.mode")) {
+    statement += "; COMMENT ON PUBLICATION " + postgres_name(publication_name(setup)) + " IS " +
+                 postgres_literal(own_publication_comment);
+  }
   MOLDAU_TRY_ASSIGN(
       const text_rows grant,
       session.query("SELECT format('GRANT CREATE ON DATABASE %I TO %I', current_database(), current_user) "
@@ -169,7 +195,12 @@ result<void> publish_partitioned_tables(postgres_session& session, const capture
     if (!one.is_partitioned || !one.is_captured() || !one.is_logged) continue;
     if (is_member(one.oid) || std::ranges::any_of(one.ancestors, is_member)) continue;
     const auto is_partition = [&](const catalog_table& each) { return each.descends_from(one); };
-    if (std::ranges::any_of(all, [&](const auto& each) { return is_partition(each) && !each.is_captured(); }) ||
+    if (std::ranges::any_of(all,
+                            [&](const auto& each) {
+                              return is_partition(each) &&
+                                     (!each.is_captured() ||
+                                      (blocks_writes_if_published(each) && !may_publish_without_identity(setup)));
+                            }) ||
         std::ranges::any_of(captured, [&](const auto& each) { return is_partition(each) && each.awaits_publication; }))
       continue;
     const auto count = session.query_text(begin_publishing(setup) + add_table_statement(setup, one) +
@@ -194,6 +225,17 @@ std::string slot_name(const capture_setup& setup) {
 
 std::string publication_name(const capture_setup& setup) {
   return std::string(trim(setup.options.all.text("publication.name")));
+}
+
+result<bool> maintains_publication(postgres_session& session, const capture_options& options) {
+  if (options.all.has("publication.autocreate.mode")) {
+    return is_set_to(options.all, "publication.autocreate.mode", "filtered");
+  }
+  MOLDAU_TRY_ASSIGN(const text_rows rows,
+                    session.query("SELECT obj_description(oid, 'pg_publication') FROM pg_catalog.pg_publication WHERE "
+                                  "pubname = " +
+                                  postgres_literal(trim(options.all.text("publication.name")))));
+  return !rows.empty() && rows[0][0] == own_publication_comment;
 }
 
 result<std::vector<published_table>> prepare_publication(postgres_session& session, const capture_setup& setup,
@@ -238,19 +280,26 @@ result<std::vector<published_table>> prepare_publication(postgres_session& sessi
   }
   MOLDAU_TRY_ASSIGN(const auto missing, match_publication(session, setup, captured));
   // Tables are only added, because another connector may use the same publication.
-  const bool may_extend =
-      (found.empty() || found[0][0] != "t") && is_set_to(with, "publication.autocreate.mode", "filtered");
-  std::vector<catalog_table> awaiting;
+  MOLDAU_TRY_ASSIGN(const bool is_maintained, maintains_publication(session, setup.options));
+  const bool may_extend = (found.empty() || found[0][0] != "t") && is_maintained;
   std::vector<std::string> unpublished;
+  std::vector<std::string> without_identity;
   for (published_table* const one : missing) {
-    one->awaits_publication = may_extend && one->is_logged;
-    if (one->awaits_publication) {
-      awaiting.push_back(static_cast<const catalog_table&>(*one));
-    } else {
-      unpublished.push_back(one->id.text());
-    }
+    const auto blocks_writes = [&](const catalog_table& each) {
+      return blocks_writes_if_published(each) &&
+             (each.oid == one->oid || (one->is_partitioned && each.descends_from(*one)));
+    };
+    const bool is_refused =
+        may_extend && !may_publish_without_identity(setup) && std::ranges::any_of(all, blocks_writes);
+    one->awaits_publication = may_extend && one->is_logged && !is_refused;
+    if (!one->awaits_publication) (is_refused ? without_identity : unpublished).push_back(one->id.text());
   }
-  warn_of_missing_identities(awaiting, setup);
+  if (setup.note != nullptr) {
+    setup.note->warn("missing identities",
+                     without_identity.empty()
+                         ? ""
+                         : "Some tables aren't captured. " + describe_missing_identities(without_identity));
+  }
   if (may_create && may_extend && !is_via_root && session.major_version() >= 13) {
     MOLDAU_TRY(publish_partitioned_tables(session, setup, all, captured));
   }

@@ -10,7 +10,7 @@ struct published_table : catalog_table {
   /// The publication's column list and row filter; empty if it has none.
   std::vector<std::string> columns = {};
   std::string row_filter = {};
-  /// The publication lacks it, and `publication.autocreate.mode=filtered` wants it added.
+  /// The publication lacks it, and the connector is to add it.
   bool awaits_publication = false;
 
   [[nodiscard]] bool has_column(const std::string& name) const {
@@ -22,6 +22,9 @@ struct published_table : catalog_table {
 /// Returns the captured tables, sorted by name: partitions, or their roots if the publication names those.
 [[nodiscard]] result<std::vector<published_table>> prepare_publication(postgres_session& session,
                                                                        const capture_setup& setup, bool may_create);
+
+/// Whether the connector adds captured tables to its publication.
+[[nodiscard]] result<bool> maintains_publication(postgres_session& session, const capture_options& options);
 
 /// Adds a table to the publication. With `awaits_writers`, each of its changes is afterwards either visible to a new
 /// snapshot or in the stream. Call it outside a transaction.

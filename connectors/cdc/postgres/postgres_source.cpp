@@ -2,7 +2,7 @@
 
 #include "cdc/postgres/postgres_readers.hpp"
 #include "cdc/postgres/postgres_slot.hpp"
-#include "core/values/opt_in_settings.hpp"
+#include "core/values/common_settings.hpp"
 
 namespace moldau::connectors::cdc {
 
@@ -60,6 +60,11 @@ config_definition postgres_source::definition() {
                           name.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789_") == std::string_view::npos;
     return is_valid ? "" : "A slot's name has up to 63 lower-case letters, digits and underscores";
   };
+  connect::config_key publication = choice_key(
+      "publication.autocreate.mode", {"filtered", "all_tables", "no_tables", "disabled"},
+      "The tables of the publication, if it has to be created. Unless it is set, the connector creates it as "
+      "filtered, and adds no tables to one that others have created");
+  publication.default_value.reset();
   const config_definition own = {
       {.name = "database.dbname", .is_required = true, .importance = connect::importance::high, .doc = "The database"},
       choice_key("database.sslmode", {"prefer", "disable", "allow", "require", "verify-ca", "verify-full"},
@@ -73,8 +78,11 @@ config_definition postgres_source::definition() {
       flag_key("slot.drop.on.stop", false, "Drops the slot when the task stops; for tests"),
       flag_key("slot.failover", false, "Creates a slot that standbys can take over (PostgreSQL 17)"),
       text_key("publication.name", "dbz_publication", "The publication that says which tables are streamed"),
-      choice_key("publication.autocreate.mode", {"all_tables", "filtered", "no_tables", "disabled"},
-                 "The tables of the publication, if it has to be created"),
+      std::move(publication),
+      choice_key(
+          "missing.identity.handling.mode", {"fail", "publish"},
+          "For a table without a key or a replica identity, whose updates and deletes PostgreSQL refuses once it "
+          "is published. With fail, the connector never publishes it"),
       flag_key("publish.via.partition.root", false, "Sends the changes of partitions to their root table's topic"),
       choice_key("offset.mismatch.strategy", {"trust_offset", "trust_slot", "trust_greater_lsn", "no_validation"},
                  "With trust_offset, an offset from another server or behind the slot fails the task"),
@@ -83,8 +91,8 @@ config_definition postgres_source::definition() {
       number_key("lsn.flush.delay.ms", 0, 0,
                  "Keeps the slot this far behind the stored offset, for a standby Kafka cluster with an older one"),
       flag_key("flush.lsn.source", true, "False means lsn.flush.mode=manual"),
-      choice_key("interval.handling.mode", {"numeric", "string"}, "The form of intervals"),
-      choice_key("varbit.handling.mode", {"bits", "string"},
+      choice_key("interval.handling.mode", {"string", "numeric"}, "The form of intervals"),
+      choice_key("varbit.handling.mode", {"string", "bits"},
                  "The form of varbit values. Only string keeps their length"),
       choice_key("hstore.handling.mode", {"json", "map"}, "The form of hstore values"),
       number_key("money.fraction.digits", 2, 0, "The scale of money"),
@@ -106,7 +114,7 @@ std::vector<connect::config_mistake> postgres_source::check(const settings& with
   const auto to = postgres_access(with);
   add_setting_mistakes(out, with, definition(), !options ? &options.error() : !to ? &to.error() : nullptr);
   if (!to || !with.has("database.hostname") || !with.has("database.user") || !with.has("database.dbname")) return out;
-  if (const auto done = postgres_session::try_login(*to); !done && !values::opt_in::waits_out(with, done.error())) {
+  if (const auto done = postgres_session::try_login(*to); !done && !values::common::waits_out(with, done.error())) {
     out.push_back({"database.hostname", "Could not connect: " + done.error().message});
   }
   return out;

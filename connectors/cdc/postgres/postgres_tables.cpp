@@ -45,6 +45,15 @@ result<std::vector<table_id>> listed_among(const std::vector<table_ancestor>& an
 }  // namespace
 
 result<std::vector<catalog_table>> list_postgres_tables(postgres_session& session, const capture_options& options) {
+  // PostgreSQL 18 counts generated columns as a part of the identity, and then wants them published.
+  const std::string has_generated_identity =
+      session.major_version() < 18
+          ? "false"
+          : "EXISTS (SELECT FROM pg_catalog.pg_attribute WHERE attrelid = c.oid AND attgenerated <> '' AND NOT "
+            "attisdropped AND (relreplident = 'f' OR EXISTS (SELECT FROM pg_catalog.pg_index WHERE indrelid = c.oid "
+            "AND "
+            "attnum = ANY (indkey) AND CASE relreplident WHEN 'd' THEN indisprimary WHEN 'i' THEN indisreplident "
+            "END)))";
   // The row of a table's type dates its creation, because most kinds of ALTER TABLE leave it alone.
   MOLDAU_TRY_ASSIGN(
       const text_rows rows,
@@ -53,8 +62,8 @@ result<std::vector<catalog_table>> list_postgres_tables(postgres_session& sessio
                     "indisprimary AND indimmediate WHEN 'i' THEN indisreplident END), relpersistence = 'p', "
                     "age(t.xmin) BETWEEN 0 AND "
                     "(SELECT age(catalog_xmin) FROM pg_catalog.pg_replication_slots WHERE slot_name = " +
-                    postgres_literal(trim(options.all.text("slot.name"))) +
-                    ") FROM pg_catalog.pg_class c JOIN pg_catalog.pg_namespace n ON n.oid = relnamespace JOIN "
+                    postgres_literal(trim(options.all.text("slot.name"))) + "), " + has_generated_identity +
+                    " FROM pg_catalog.pg_class c JOIN pg_catalog.pg_namespace n ON n.oid = relnamespace JOIN "
                     "pg_catalog.pg_type t ON t.oid = reltype WHERE relkind IN ('r', 'p') AND relpersistence <> 't' "
                     "AND c.oid >= 16384 AND nspname NOT IN ('pg_catalog', 'information_schema') ORDER BY 1, 2"));
   MOLDAU_TRY_ASSIGN(ancestor_map ancestors, query_ancestors(session, "true"));
@@ -64,7 +73,7 @@ result<std::vector<catalog_table>> list_postgres_tables(postgres_session& sessio
                       .oid = table_oid_in(row[2]),
                       .is_partitioned = row[3] == "t",
                       .is_partition = row[4] == "t",
-                      .has_identity = row[5] == "t",
+                      .has_identity = row[5] == "t" && row[8] != "t",
                       .is_logged = row[6] == "t",
                       .is_newer_than_slot = row[7] == "t"};
     for (const table_ancestor& each : ancestors[one.oid]) {

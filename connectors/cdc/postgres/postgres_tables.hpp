@@ -13,6 +13,7 @@ struct catalog_table {
   std::uint32_t oid = 0;
   bool is_partitioned = false;
   bool is_partition = false;
+  /// PostgreSQL allows its updates and deletes while it is published.
   bool has_identity = false;
   bool is_logged = true;
   /// It was created after the slot's position, or shortly before.

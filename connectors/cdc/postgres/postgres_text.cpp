@@ -39,6 +39,8 @@ result<value> interval_from_text(std::string_view text, bool as_text) {
   constexpr std::int64_t unit_us[] = {31'557'600'000'000, 2'629'800'000'000, 86'400'000'000,
                                       3'600'000'000,      60'000'000,        1'000'000};
   std::string_view parts[] = {"0", "0", "0", "0", "0", "0"};
+  if (text.ends_with("infinity"))
+    return as_text ? result<value>(value(text)) : unconvertible(text, "set interval.handling.mode=string");
   if (!text.starts_with('P')) return unconvertible(text);
   std::size_t next_unit = 0;
   for (std::string_view rest = text.substr(1); !rest.empty();) {

@@ -76,6 +76,13 @@ class PostgresCapture : public testing::Test {
                  {"database.dbname", name_},
                  {"slot.name", name_},
                  {"topic.prefix", "p"}});
+    // Debezium's defaults, so that the records are those of the log alone.
+    more.insert({{"publication.autocreate.mode", "all_tables"},
+                 {"missing.identity.handling.mode", "publish"},
+                 {"migration.handling.mode", "warn"},
+                 {"skipped.operations", "t"},
+                 {"varbit.handling.mode", "bits"},
+                 {"moldau.typed.values", "false"}});
     return {postgres_source::definition(), more};
   }
   /// Starts a new task, which continues from `offset`.

@@ -2,8 +2,8 @@
 
 #include "cdc/transforms/unwrap.hpp"
 #include "core/values/calendar.hpp"
+#include "core/values/common_settings.hpp"
 #include "core/values/json.hpp"
-#include "core/values/opt_in_settings.hpp"
 #include "moldau/connect/drop.hpp"
 
 namespace moldau::connectors::cdc {
@@ -114,8 +114,8 @@ connect::typed_value outbox_transform::expanded(connect::typed_value payload) {
   if (!settings_.flag("table.expand.json.payload") || payload.value.kind() != value_kind::string) return payload;
   // A schema has no place for nulls and empty arrays, and gives all items of an array the same fields and types.
   constexpr std::string_view has_schemas = "value.converter.schemas.enable";
-  if (settings_.flag(values::opt_in::typed_values) && settings_.has(has_schemas) && !settings_.flag(has_schemas) &&
-      std::ranges::count(placements_, "envelope", &placement::place) == 0) {
+  if (values::common::is_on(settings_, values::common::typed_values) && settings_.has(has_schemas) &&
+      !settings_.flag(has_schemas) && std::ranges::count(placements_, "envelope", &placement::place) == 0) {
     const auto document = values::parse_json(payload.value.text());
     if (!document || (document->kind() != value_kind::map && document->kind() != value_kind::array)) return payload;
     return {.value = *document};

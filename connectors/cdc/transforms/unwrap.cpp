@@ -32,7 +32,7 @@ config_definition unwrap_transform::definition() {
       text_key("add.headers", "", "Parts of the envelope to add as headers"),
       text_key("add.headers.prefix", "__", "Begins the names of those headers"),
       text_key("route.by.field", "", "A column whose value is the topic"),
-      flag_key("replace.null.with.default", true, "With rewrite, replaces a null by its field's default"),
+      flag_key("replace.null.with.default", false, "With rewrite, replaces a null by its field's default"),
       {.name = "drop.fields.header.name",
        .doc = "Not supported",
        .check = [](std::string_view text) { return trim(text).empty() ? "" : "Use ReplaceField to drop fields"; }},

@@ -30,6 +30,8 @@ inline connect::record row_at(std::int64_t offset, const connect::value& content
 inline connect::settings settings_for(const std::string& url, connect::properties given = {}) {
   given.insert(
       {{"name", "test"}, {"hostname", "127.0.0.1"}, {"port", url.substr(url.rfind(':') + 1)}, {"password", "secret"}});
+  // The Java connector's forms. tests/connect/connectors has the others.
+  given.emplace("moldau.typed.values", "false");
   return {sink_definition(), given};
 }
 

@@ -4,7 +4,7 @@
 
 #include "common/http/http_settings.hpp"
 #include "core/values/base64.hpp"
-#include "core/values/opt_in_settings.hpp"
+#include "core/values/common_settings.hpp"
 
 namespace moldau::connectors::s3 {
 namespace {
@@ -189,7 +189,7 @@ mistakes try_connection(const connect::settings& with, s3_options options, const
   options.http.request_timeout_ms = validation_timeout_ms;
   s3_client client(std::move(options), nullptr);
   const auto listed = client.list(prefix, "", 1);
-  if (listed || values::opt_in::waits_out(with, listed.error())) return {};
+  if (listed || values::common::waits_out(with, listed.error())) return {};
   return {{client.suspect_key(), listed.error().message}};
 }
 

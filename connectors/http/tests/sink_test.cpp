@@ -164,7 +164,7 @@ TEST_F(HttpSink, GeneratedValuesArriveOrAreRefused) {
 TEST_F(HttpSink, ValidationTriesTheConnectionAndKeepsTheHostFixed) {
   plan({501, 0});
   EXPECT_TRUE(check_sink(settings_with("/x", {})).empty());
-  EXPECT_THAT(check_sink(settings_with("/x", {})).at(0).message, HasSubstr("Could not connect"));
+  EXPECT_THAT(check_sink(settings_with("/x", {{"max.retries", "0"}})).at(0).message, HasSubstr("Could not connect"));
   EXPECT_EQ(check_sink(settings_with("/x", {{"behavior.on.null.values", "delete"}})).size(), 1U);
   EXPECT_EQ(check_sink(settings_with("/x", {{"headers", "X: ${nothing}"}})).at(0).name, "headers");
   for (const char* path : {"${key}", "/${nothing}", "/a b"}) {

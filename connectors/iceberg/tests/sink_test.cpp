@@ -70,9 +70,7 @@ TEST_F(IcebergSink, ANewTableFitsAllRowsOfTheFirstPoll) {
 }
 
 TEST_F(IcebergSink, WithTypedValuesAWholeNumbersColumnTakesLaterFractionsAndIdsStayExact) {
-  start({{"moldau.typed.values", "true"},
-         {"iceberg.tables.evolve-schema-enabled", "true"},
-         {"iceberg.tables.upsert-mode-enabled", "true"}});
+  start({{"iceberg.tables.evolve-schema-enabled", "true"}, {"iceberg.tables.upsert-mode-enabled", "true"}});
   send(R"({"no":1,"paid":5,"userId":2,"at":1700000000000})", R"({"no":1})");
   commit();
   ASSERT_TRUE(put(value::map({{"no", 2}, {"visits", values::declare_number(std::int64_t{3})}}), json(R"({"no":2})")));

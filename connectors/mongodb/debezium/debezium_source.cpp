@@ -3,7 +3,7 @@
 #include "cdc/core/record_writer.hpp"
 #include "common/task_note.hpp"
 #include "core/values/base64.hpp"
-#include "core/values/opt_in_settings.hpp"
+#include "core/values/common_settings.hpp"
 #include "mongodb/bson/scalars.hpp"
 #include "mongodb/source/dotted_names.hpp"
 
@@ -90,7 +90,7 @@ bool debezium_source::supports_exactly_once(const settings& with) {
 result<void> debezium_source::start(const settings& with, connect::source_context& context) {
   context_ = &context;
   MOLDAU_TRY_ASSIGN(debezium_, debezium_options::from(with));
-  exclusions_.emplace(debezium_, context, with.flag(values::opt_in::strict_masks));
+  exclusions_.emplace(debezium_, context, values::common::is_on(with, values::common::strict_masks));
   options_ = debezium_.capture;
   position_ = debezium_.first_position;
   name_ = debezium_.prefix;

@@ -1,6 +1,6 @@
 #include "mongodb/debezium/unwrap_document.hpp"
 
-#include "core/values/opt_in_settings.hpp"
+#include "core/values/common_settings.hpp"
 #include "mongodb/bson/to_connect.hpp"
 #include "mongodb/debezium/debezium_config.hpp"
 
@@ -31,7 +31,7 @@ config_definition unwrap_document::definition() {
 }
 
 result<void> unwrap_document::configure(const settings& with) {
-  inference_ = schema_inference(inference_style::debezium, with.flag(values::opt_in::typed_values));
+  inference_ = schema_inference(inference_style::debezium, values::common::is_on(with, values::common::typed_values));
   has_arrays_as_documents_ = has_value(with, "array.encoding", "document");
   flattens_ = with.flag("flatten.struct");
   delimiter_ = with.text("flatten.struct.delimiter");

@@ -1,6 +1,7 @@
 #include "mongodb/sink/record_writes.hpp"
 
 #include "common/calendar_types.hpp"
+#include "common/keyed_rows.hpp"
 #include "core/values/field_path.hpp"
 #include "core/values/unlikely_times.hpp"
 #include "mongodb/bson/from_connect.hpp"
@@ -29,7 +30,10 @@ bool has_key_field(bson_view at, std::string_view path) {
 class write_planner {
  public:
   write_planner(const record& from, const topic_options& options, std::string_view id_suffix)
-      : record_(from), options_(options), id_suffix_(id_suffix) {}
+      : record_(from),
+        options_(options),
+        id_suffix_(id_suffix),
+        is_keyed_(options.applies_changes && classify_keyed_row(from) != keyed_row::none) {}
 
   result<record_writes> plan() {
     if (!record_.value.is_null()) {
@@ -53,10 +57,11 @@ class write_planner {
       return bad_data("The _id has a field that begins with $. Extended JSON needs value.converter=StringConverter");
     }
     out.has_undeletable_id = has_undeletable_id_;
-    if (!content() && !options_.tombstone_model) {
+    if (!content() && !options_.tombstone_model && !is_keyed_) {
       return bad_data("The record has no value; set delete.on.null.values=true, or filter tombstones out");
     }
-    MOLDAU_TRY_ASSIGN(write_op op, make_op(content() ? options_.model : *options_.tombstone_model));
+    MOLDAU_TRY_ASSIGN(write_op op,
+                      make_op(content() ? options_.model : options_.tombstone_model.value_or(write_model::remove)));
     out.ops.push_back(std::move(op));
     out.has_offset_in_id = has_offset_in_id_;
     return out;
@@ -112,7 +117,8 @@ class write_planner {
       }
       MOLDAU_TRY_ASSIGN(const bson_value id, make_id());
       value_ = with_field(content(), "_id", id.view());
-      has_new_id_ = options_.id == id_strategy::object_id || options_.id == id_strategy::uuid || has_offset_in_id_;
+      has_new_id_ = (options_.id == id_strategy::object_id && !is_keyed_) || options_.id == id_strategy::uuid ||
+                    has_offset_in_id_;
     } else if (step == post_processor::add_kafka_position) {
       add_kafka_position();
     } else if (step == post_processor::remove_nulls) {
@@ -199,7 +205,7 @@ class write_planner {
   result<bson_value> make_id() {
     switch (options_.id) {
       case id_strategy::object_id:
-        return new_object_id();
+        return is_keyed_ ? make_row_id() : make_object_id();
       case id_strategy::uuid:
         return options_.has_binary_uuids ? new_uuid() : bson_value::of_text(uuid_text(new_uuid().view().binary()));
       case id_strategy::kafka_position:
@@ -212,6 +218,30 @@ class write_planner {
       default:
         return find_provided_id();
     }
+  }
+
+  /// A record that comes again after a crash gets the same id, and so replaces its own document.
+  [[nodiscard]] result<bson_value> make_object_id() const {
+    if (!record_.timestamp_ms) return new_object_id();
+    std::uint64_t origin = 0xcbf29ce484222325U;
+    for (const char byte : record_.original_topic + "#" + std::to_string(record_.original_partition)) {
+      origin = (origin ^ static_cast<unsigned char>(byte)) * 0x100000001b3U;
+    }
+    bson_value id{.type = bson_type::object_id};
+    const auto append = [&](std::uint64_t number, unsigned size) {
+      while (size-- > 0) id.bytes += static_cast<char>(number >> (size * 8U));
+    };
+    append(static_cast<std::uint64_t>(*record_.timestamp_ms / 1000), 4);
+    append(origin ^ (origin >> 32U), 4);
+    // A partition has fewer than 2^32 records in one second.
+    append(static_cast<std::uint64_t>(record_.original_offset), 4);
+    return id;
+  }
+
+  result<bson_value> make_row_id() {
+    MOLDAU_TRY(load_key());
+    if (const bson_view own = key()["_id"]) return bson_value::copy_of(own);
+    return bson_value{.type = bson_type::document, .bytes = key_};
   }
 
   result<bson_value> make_compound_id() {
@@ -337,6 +367,7 @@ class write_planner {
   const record& record_;
   const topic_options& options_;
   std::string_view id_suffix_;
+  bool is_keyed_;
   std::string key_;
   std::string value_;
   bool has_undeletable_id_ = false;

@@ -4,7 +4,7 @@
 #include "common/task_note.hpp"
 #include "common/topic_lookup.hpp"
 #include "core/values/backoff.hpp"
-#include "core/values/opt_in_settings.hpp"
+#include "core/values/common_settings.hpp"
 #include "mongodb/sink/topic_claims.hpp"
 
 namespace moldau::connectors::mongodb {
@@ -43,7 +43,7 @@ connect::sink_declaration mongo_sink::declare(const connect::settings& given) {
   for (const auto& [name, text] : given.all()) {
     if (!name.ends_with("change.data.capture.handler") || text.empty()) continue;
     // The handlers of relational events know nothing of logical types, so the worker converts those.
-    if (text.contains(".rdbms.") && given.flag(values::opt_in::typed_values)) {
+    if (text.contains(".rdbms.") && values::common::is_on(given, values::common::typed_values)) {
       return {.style = connect::value_style::bson, .events = connect::applied_events::all};
     }
     return {.rows = connect::row_need::none, .events = connect::applied_events::all};

@@ -2,6 +2,7 @@
 
 #include <map>
 
+#include "common/keyed_rows.hpp"
 #include "common/sql/url_parameters.hpp"
 
 namespace moldau::connectors::mongodb {
@@ -21,7 +22,8 @@ constexpr setting topic_settings[] = {
     {"namespace.mapper.value.collection.field", config_type::string, "", "The value's field that names the collection"},
     {"namespace.mapper.error.if.invalid", config_type::boolean, "false",
      "A record without such a field is an error, instead of going to database and collection"},
-    {"document.id.strategy", config_type::class_name, "", "The source of a document's _id. Default: BsonOidStrategy"},
+    {"document.id.strategy", config_type::class_name, "",
+     "The source of a document's _id. Default: the key of a table's or a view's row, and otherwise BsonOidStrategy"},
     {"document.id.strategy.overwrite.existing", config_type::boolean, "false",
      "Also replaces an _id that the value has"},
     {"document.id.strategy.uuid.format", config_type::string, "string", "The form of UuidStrategy's ids",
@@ -66,7 +68,7 @@ constexpr setting topic_settings[] = {
      "Turns milliseconds or ISO 8601 text in the time field into a date"},
     {"timeseries.timefield.auto.convert.date.format", config_type::string, "",
      "Must be a form of ISO 8601, all of which are read. For others use the transform TimestampConverter"},
-    {"unavailable.value.placeholder", config_type::string, "",
+    {"unavailable.value.placeholder", config_type::string, "__debezium_unavailable_value",
      "A row's field with this text keeps its stored value. Change data capture sends it for an unchanged large value"},
     {"bulk.write.ordered", config_type::boolean, "true", "The server applies a batch in its order"},
     {"max.batch.size", config_type::int32, "0", "The most writes of one batch; 0 leaves only the server's limits"},
@@ -347,6 +349,8 @@ result<topic_options> topic_options::from(const settings& all, const std::string
   MOLDAU_TRY(read_write_models(with, out));
   MOLDAU_TRY(check_id_is_kept(out));
   out.unused_settings = find_unused_settings(with, out);
+  out.applies_changes = mongodb::applies_changes(with) && text_of(with, "document.id.strategy").empty() &&
+                        text_of(with, "writemodel.strategy").empty() && out.time_series.empty();
   out.placeholder = values::value_placeholder(with.text("unavailable.value.placeholder"));
   out.is_ordered = with.flag("bulk.write.ordered");
   out.batch_size_max = static_cast<std::size_t>(with.integer("max.batch.size"));

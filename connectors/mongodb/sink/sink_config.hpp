@@ -61,6 +61,8 @@ struct topic_options {
   bool requires_name_fields = false;
 
   id_strategy id = id_strategy::object_id;
+  /// A `keyed_row` gets its key as its id instead, and its tombstone deletes it.
+  bool applies_changes = false;
   bool overwrites_id = false;
   bool has_binary_uuids = false;
   projection id_projection = {};

@@ -1,7 +1,7 @@
 #include "mongodb/source/source.hpp"
 
 #include "common/task_note.hpp"
-#include "core/values/opt_in_settings.hpp"
+#include "core/values/common_settings.hpp"
 #include "mongodb/bson/to_connect.hpp"
 
 namespace moldau::connectors::mongodb {
@@ -28,7 +28,7 @@ result<void> mongo_source::start(const settings& with, connect::source_context& 
   context_ = &context;
   MOLDAU_TRY_ASSIGN(source_, source_options::from(with));
   options_ = source_.capture;
-  inference_ = schema_inference(inference_style::mongodb, with.flag(values::opt_in::typed_values));
+  inference_ = schema_inference(inference_style::mongodb, values::common::is_on(with, values::common::typed_values));
   position_ = source_.first_position;
   partition_ = value::map({{"ns", source_.partition_name}});
   const value stored = context.stored_offset(partition_);

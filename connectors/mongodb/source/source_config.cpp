@@ -15,7 +15,7 @@ constexpr setting source_settings[] = {
     {"pipeline", config_type::string, "",
      "A JSON array of stages that filter or change the events, also those of the copy"},
     {"collation", config_type::string, "", "The collation of the pipeline, as JSON"},
-    {"startup.mode", config_type::string, "", "Where to start without a stored offset. Default: latest",
+    {"startup.mode", config_type::string, "", "Where to start without a stored offset. Default: copy_existing",
      "latest timestamp copy_existing"},
     {"startup.mode.timestamp.start.at.operation.time", config_type::string, "",
      "The start time: seconds since 1970, an ISO 8601 time, or a BSON timestamp as JSON"},
@@ -25,14 +25,14 @@ constexpr setting source_settings[] = {
      "Copies only the collections whose database.collection contains a match"},
     {"startup.mode.copy.existing.allow.disk.use", config_type::boolean, "",
      "Lets the copy's stages use the server's disk. Default: true"},
-    {"copy.existing", config_type::boolean, "false", "The older form of startup.mode=copy_existing"},
+    {"copy.existing", config_type::boolean, "true", "False is the older form of startup.mode=latest"},
     {"copy.existing.pipeline", config_type::string, "", "The older name of startup.mode.copy.existing.pipeline"},
     {"copy.existing.namespace.regex", config_type::string, "",
      "The older name of startup.mode.copy.existing.namespace.regex"},
     {"copy.existing.allow.disk.use", config_type::boolean, "",
      "The older name of startup.mode.copy.existing.allow.disk.use"},
-    {"change.stream.full.document", config_type::string, "", "Adds the document to update events",
-     "default updateLookup whenAvailable required"},
+    {"change.stream.full.document", config_type::string, "",
+     "Adds the document to update events. Default: updateLookup", "default updateLookup whenAvailable required"},
     {"change.stream.full.document.before.change", config_type::string, "",
      "Adds the document as it was before the change", "default off whenAvailable required"},
     {"change.stream.show.expanded.events", config_type::boolean, "false", "Adds events about collections and indexes"},
@@ -134,7 +134,8 @@ std::string read_stream_options(const settings& with) {
     }
     return false;
   };
-  if (!add_choice("fullDocument", "change.stream.full.document") && with.flag("publish.full.document.only")) {
+  if (!add_choice("fullDocument", "change.stream.full.document") &&
+      (with.flag("publish.full.document.only") || !has_value(with, "change.stream.full.document", "default"))) {
     out.add_text("fullDocument", "updateLookup");
   }
   add_choice("fullDocumentBeforeChange", "change.stream.full.document.before.change");

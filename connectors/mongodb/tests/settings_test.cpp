@@ -182,14 +182,13 @@ TEST(MongoSink, DebeziumsPlaceholderKeepsTheStoredValue) {
 TEST(MongoSink, APlaceholderInARowKeepsTheStoredValueOrIsRefused) {
   const std::string row = "{n: 2, a: '__debezium_unavailable_value', b: ['__debezium_unavailable_value']}";
   const connect::properties by_key = {{"document.id.strategy", sink_package + "processor.id.strategy.FullKeyStrategy"}};
-  const connect::properties known = {{"unavailable.value.placeholder", "__debezium_unavailable_value"}};
-  connect::properties both = by_key;
-  both.insert(known.begin(), known.end());
-  EXPECT_EQ(first_entry(writes_of(both, "{id: 1}", row)),
+  connect::properties writing = by_key;
+  writing["unavailable.value.placeholder"] = "";
+  EXPECT_EQ(first_entry(writes_of(by_key, "{id: 1}", row)),
             R"({"q": {"_id": {"$eq": {"id": 1}}}, "u": {"$set": {"n": 2}}, "upsert": true})");
-  EXPECT_FALSE(first_entry(writes_of(both, "{id: 1}", "{n: 2}")).contains("$set"));
-  EXPECT_TRUE(first_entry(writes_of(known, "{id: 1}", row)).contains("REPLICA IDENTITY FULL"));
-  EXPECT_TRUE(first_entry(writes_of(by_key, "{id: 1}", row)).contains(R"("a": "__debezium_unavailable_value")"));
+  EXPECT_FALSE(first_entry(writes_of(by_key, "{id: 1}", "{n: 2}")).contains("$set"));
+  EXPECT_TRUE(first_entry(writes_of({}, "{id: 1}", row)).contains("REPLICA IDENTITY FULL"));
+  EXPECT_TRUE(first_entry(writes_of(writing, "{id: 1}", row)).contains(R"("a": "__debezium_unavailable_value")"));
 }
 
 TEST(MongoSink, AnEventMayHaveItsDocumentsAsText) {

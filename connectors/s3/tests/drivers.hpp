@@ -18,7 +18,9 @@
 namespace moldau::connectors::s3::testing {
 
 template <typename Keys>
-auto options_of(const connect::properties& given) {
+auto options_of(connect::properties given) {
+  // Values come back as they were written, without inferred columns.
+  given.emplace("moldau.typed.values", "false");
   auto options = read_options<Keys>({Keys::definition(), with_connection(given)});
   if (!options) throw std::runtime_error(options.error().message);
   return *std::move(options);

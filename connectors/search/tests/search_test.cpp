@@ -34,7 +34,9 @@ record document(std::int64_t offset, const value& key, const value& body) {
           .original_offset = offset};
 }
 
-search_options options_with(const properties& given) {
+/// Dates are numbers, unless `given` says otherwise.
+search_options options_with(properties given) {
+  given.emplace("moldau.typed.values", "false");
   return search_options::from(settings(search_definition(), given));
 }
 
@@ -352,7 +354,7 @@ TEST_F(SearchSink, ASkippedRecordHoldsItsOffsetUntilTheNewerOneArrives) {
 TEST(SearchDocuments, MillisecondsThatLookLikeAYearAreWrittenAsText) {
   const schema type = schema::structure().field("a", schema::date()).field("b", schema::date());
   const value row = value::structure(type, {value::date(-1), value::date(1)});
-  const value mapping = values::parse_json(mapping_for(type)).value();
+  const value mapping = values::parse_json(field_mapping_for(type)).value();
   const std::string lines = item_for(document(0, "k", row), options_with({}), {.mapping = mapping}).value().lines;
   EXPECT_TRUE(lines.contains(R"({"a":"1969-12-31","b":86400000})")) << lines;
 }
@@ -385,11 +387,11 @@ TEST(SearchDocuments, TypedValuesAreTextAndNumbersUnlessTheMappingCannotReadThem
   EXPECT_TRUE(lines_of(document(0, "k", row), {}).contains(R"({"day":1,"at":86399500000,)"));
 }
 
-TEST(SearchDocuments, AKeyOfSeveralFieldsBecomesAnIdWithTheAdvisedSetting) {
+TEST(SearchDocuments, AKeyOfSeveralFieldsBecomesAnId) {
   const schema type = schema::structure().field("id", schema::int32()).field("day", schema::date());
   const record one = document(0, value::structure(type, {7, value::date(1)}), value::map({{"n", 1}}));
-  EXPECT_TRUE(lines_of(one, {}).contains("With moldau.typed.values=true"));
-  const auto item = item_for(one, options_with({{"moldau.typed.values", "true"}}));
+
+  const auto item = item_for(one, options_with({}));
   EXPECT_EQ(item.value().id, R"({"id":7,"day":"1970-01-02"})");
 }
 

@@ -1,8 +1,8 @@
-#include "../column_mapping.hpp"
-#include "../sink.hpp"
-#include "../source.hpp"
 #include "moldau/connect/test_worker.hpp"
 #include "servers.hpp"
+#include "sql/sink/sink.hpp"
+#include "sql/source/column_mapping.hpp"
+#include "sql/source/source.hpp"
 
 namespace moldau::connectors::sql {
 namespace {
@@ -30,7 +30,7 @@ class SqlServer : public SqlTest {
              (logical.empty() ? names[static_cast<std::size_t>(type.type())] : logical) + "=" +
              text_of(made->items()[i]);
     }
-    for (const std::string& one : mapping.left_out()) out += " without " + one;
+
     return out;
   }
 
@@ -113,7 +113,7 @@ TEST_P(SqlServer, ColumnsBecomeTheTypesOfJavasConnector) {
     EXPECT_EQ(first_row("SELECT a, b, c, d, e, f, g, i, j, k, l, m, n, o, p, q, r, s FROM t"),
               "a:boolean=1 b:int16=-2 c:int32=3 d:int64=4 e:float32=1.5 f:float64=2.25 g:Decimal=1234.5 i:string=x "
               "j:string={\"a\": 1} k:string=00000000-0000-0000-0000-000000000001 l:bytes=2 bytes m:Date=2 n:Time=1500 "
-              "o:Timestamp=0 p:string=calm q:bytes=2 bytes r:float64=1234.5 without s (inet)");
+              "o:Timestamp=0 p:string=calm q:bytes=2 bytes r:float64=1234.5 s:string=::1");
     EXPECT_EQ(first_row("SELECT g, h FROM t", {.numeric = numeric_mapping::best_fit}), "g:float64=1234.5 h:float64=7.");
   } else {
     run("CREATE TABLE t (a TINYINT(1) NOT NULL, b SMALLINT, c INT, d BIGINT, e FLOAT, f DOUBLE, g DECIMAL(6,2), "

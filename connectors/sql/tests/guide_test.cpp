@@ -1,9 +1,9 @@
 #include "../../common/tests/guide.hpp"
 
-#include "../sink.hpp"
-#include "../source.hpp"
 #include "moldau/connect/test_worker.hpp"
 #include "servers.hpp"
+#include "sql/sink/sink.hpp"
+#include "sql/source/source.hpp"
 
 namespace moldau::connectors::sql {
 namespace {

@@ -3,10 +3,10 @@
 #include <string>
 #include <vector>
 
-#include "../sink.hpp"
-#include "../source.hpp"
 #include "moldau/connect/test_worker.hpp"
 #include "servers.hpp"
+#include "sql/sink/sink.hpp"
+#include "sql/source/source.hpp"
 
 namespace moldau::connectors::sql {
 
@@ -24,8 +24,10 @@ class SqlPipeline : public SqlTest {
     url += (url.contains('?') ? "&" : "?") + parameters;
     admin_.reset();
   }
+  /// Both tasks have the Java connector's types, unless `more` says otherwise. tests/connect/connectors has the others.
   void start_sink(connect::properties more = {}) {
     more.insert(properties_.begin(), properties_.end());
+    more.emplace("moldau.typed.values", "false");
     sink_ = std::make_unique<sql_sink_task>();
     const auto started = sink_->start(connect::settings(sink_definition(), more), sink_context_);
     if (!started) throw std::runtime_error(started.error().message);
@@ -55,7 +57,10 @@ class SqlPipeline : public SqlTest {
   /// One round of a new source task; `bulk` unless `more` has another mode.
   result<std::vector<connect::record>> read_table(const std::string& table, connect::properties more = {}) {
     more.insert(properties_.begin(), properties_.end());
-    more.insert({{"mode", "bulk"}, {"poll.interval.ms", "0"}});
+    more.insert({{"mode", "bulk"},
+                 {"poll.interval.ms", "0"},
+                 {"moldau.typed.values", "false"},
+                 {"timestamp.granularity", "connect_logical"}});
     put_tables({{.schema = "", .name = table}}, more);
     sql_source_task task;
     MOLDAU_TRY(task.start(connect::settings(source_definition(), more), source_context_));

@@ -6,7 +6,7 @@
 #include <string>
 #include <utility>
 
-#include "../access.hpp"
+#include "sql/access.hpp"
 
 namespace moldau::connectors::sql {
 

@@ -230,7 +230,7 @@ TEST_P(SqlSinkCases, ARequiredFieldWithoutADefaultIsAddedWithAWarning) {
       std::ranges::any_of(worker_.lines, [](const auto& one) { return one.contains("NULL in the new column n"); }));
 }
 
-TEST_P(SqlSinkCases, DropsNotNullOnlyIfAskedAndOnlyWhereARecordNeedsIt) {
+TEST_P(SqlSinkCases, DropsNotNullOnlyInTablesThatItMayCreateAndOnlyWhereARecordNeedsIt) {
   run("CREATE TABLE t (id INTEGER PRIMARY KEY, kept INTEGER NOT NULL, gone INTEGER NOT NULL, own INTEGER NOT NULL "
       "DEFAULT 4, word " +
       pick("TEXT", "TEXT", "ENUM('a NOT NULL', 'it''s')") + " NOT NULL DEFAULT 'it''s')");
@@ -242,7 +242,7 @@ TEST_P(SqlSinkCases, DropsNotNullOnlyIfAskedAndOnlyWhereARecordNeedsIt) {
   start_sink({{"auto.evolve", "true"}});
   write("t", {nulled});
   EXPECT_EQ(worker_.reported.size(), 1U);
-  start_sink({{"auto.drop.not.null", "true"}, {"auto.create", "true"}});
+  start_sink({{"auto.evolve", "true"}, {"auto.create", "true"}});
   write("t", {nulled});
   if (is("sqlite")) {
     EXPECT_EQ(worker_.reported.size(), 2U);
@@ -673,7 +673,8 @@ TEST_P(SqlSinkCases, ACreatedTableGetsTheFieldsThatTheFirstRecordWithoutASchemaL
     start_sink({{"auto.create", "true"}, {name, text}});
     write("t", {value::map({{"id", 4}, {"other", "z"}})});
   }
-  EXPECT_EQ(worker_.reported.size(), 2U);
+  EXPECT_EQ(worker_.reported.size(), 1U);
+  EXPECT_EQ(rows("SELECT other FROM t WHERE id = 4"), "z");
 }
 
 TEST_P(SqlSinkCases, ANullThatTheConverterKeepsBecomesTheDefaultOnlyInANotNullColumn) {

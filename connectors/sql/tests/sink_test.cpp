@@ -1,9 +1,9 @@
 #include <algorithm>
 
-#include "../sink.hpp"
 #include "moldau/connect/decimal.hpp"
 #include "moldau/connect/test_worker.hpp"
 #include "servers.hpp"
+#include "sql/sink/sink.hpp"
 
 namespace moldau::connectors::sql {
 namespace {
@@ -202,7 +202,7 @@ TEST_P(SqlSink, TimesWithoutAZoneAreInThatOfTheDatabase) {
 }
 
 TEST_P(SqlSink, AllMistakesAreReportedAtOnce) {
-  properties_.insert({{"insert.mode", "upsert"}, {"table.name.format", ""}});
+  properties_.insert({{"insert.mode", "upsert"}, {"pk.mode", "none"}, {"table.name.format", ""}});
   const auto mistakes = check_sink(settings(sink_definition(), properties_));
   ASSERT_EQ(mistakes.size(), 2U);
   EXPECT_EQ(mistakes[0].name, "pk.mode");

@@ -1,8 +1,8 @@
 #include <algorithm>
 
-#include "../source.hpp"
 #include "moldau/connect/test_worker.hpp"
 #include "servers.hpp"
+#include "sql/source/source.hpp"
 
 namespace moldau::connectors::sql {
 namespace {
@@ -123,10 +123,12 @@ TEST_P(SqlSource, IncrementingGivesEachNewRowOnceAndGoesOnAfterARestart) {
   run("DELETE FROM people WHERE id > 2");
   start({});
   EXPECT_EQ(names(read()) + names(read()), "");
-  EXPECT_EQ(count_warnings(), 1);
+  // SQLite gives the next row the id 3, and the source has gone back to read it.
+  const int restores = GetParam() == std::string_view("sqlite") ? 0 : 1;
+  EXPECT_EQ(count_warnings(), restores);
   start({{"query", "SELECT * FROM people"}, {"incrementing.column.name", "id"}, {"incrementing.initial", "4"}});
   EXPECT_EQ(names(read()), "");
-  EXPECT_EQ(count_warnings(), 2);
+  EXPECT_EQ(count_warnings(), restores + 1);
 }
 
 TEST_P(SqlSource, AQueryMayHaveItsOwnConditionAndOrderButNoLimit) {
@@ -205,9 +207,9 @@ TEST_P(SqlSource, AllMistakesAreReportedAtOnce) {
                                              "incrementing.column.name"}));
 }
 
-TEST_P(SqlSource, AColumnThatRowsCouldBeMissedByIsRefused) {
+TEST_P(SqlSource, AColumnThatMayBeNullIsRefusedOnRequest) {
   run("CREATE TABLE people (id INTEGER, name VARCHAR(20))");
-  properties_.insert({{"mode", "incrementing"}, {"incrementing.column.name", "id"}});
+  properties_.insert({{"mode", "incrementing"}, {"incrementing.column.name", "id"}, {"validate.non.null", "true"}});
   const auto mistakes = check_source(settings(source_definition(), properties_));
   ASSERT_EQ(mistakes.size(), 1U);
   EXPECT_NE(mistakes[0].message.find("may be null"), std::string::npos) << mistakes[0].message;

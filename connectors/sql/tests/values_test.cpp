@@ -373,7 +373,7 @@ TEST_P(SqlArrays, ATypeOfAnotherSchemaIsNotTakenForTheBuiltInOne) {
   write("t", {value::map({{"m", "(1,EUR)"}, {"b", "on"}})});
   const auto read = read_table("t");
   ASSERT_TRUE(read) << read.error().message;
-  EXPECT_EQ(values::to_json(read->at(0).value), R"({"b":"on"})");
+  EXPECT_EQ(values::to_json(read->at(0).value), R"json({"m":"(1,EUR)","b":"on"})json");
 }
 
 INSTANTIATE_TEST_SUITE_P(Databases, SqlArrays, testing::Values("postgres"),

@@ -6,9 +6,9 @@ namespace moldau::connect {
 
 /// When a sink gets the row in a change event or a document, instead of the whole record.
 enum class row_need : std::uint8_t {
-  /// With an edition, or with `value.converter.rows=true`.
+  /// Unless `moldau.rows` or `value.converter.rows` is false.
   on_request,
-  /// Also without them, from a registry's formats and from records that it would refuse.
+  /// Also with `moldau.rows=false`, from a registry's formats and from records that it would refuse.
   preferred,
   /// Only with `value.converter.rows=true`, because the sink's job is to pass records on as they are.
   none,

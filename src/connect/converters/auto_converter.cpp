@@ -14,7 +14,7 @@ config_definition auto_converter::definition() {
   config_key form{.name = "form",
                   .default_value = "auto",
                   .importance = importance::high,
-                  .doc = "How the data is encoded. Binary numbers, windows, and values that are text aren't detected."};
+                  .doc = "How the data is encoded. Binary numbers and windows aren't detected."};
   for (int i = 0; i <= std::to_underlying(records::form::session); ++i) {
     form.choices.emplace_back(name_of(static_cast<records::form>(i)));
   }
@@ -25,19 +25,18 @@ config_definition auto_converter::definition() {
                  .type = config_type::boolean,
                  .default_value = "false",
                  .importance = importance::low,
-                 .doc = "Whether a null in JSON with its schema becomes its field's default. True if no converter is "
-                        "named, except for change data capture."});
+                 .doc = "Whether a null in JSON with its schema becomes its field's default."});
   out.push_back({.name = "wrapper.for.nullables",
                  .type = config_type::boolean,
                  .default_value = "false",
                  .importance = importance::low,
-                 .doc = "Whether Protobuf's wrapper messages are read as their values. True in edition 2027."});
+                 .doc = "Whether Protobuf's wrapper messages are read as their values. True in sinks."});
   out.push_back(
       {.name = "rows",
        .type = config_type::boolean,
        .importance = importance::high,
        .doc = "For a sink's values: whether it gets the rows in change events and documents, with readable dates, "
-              "times and decimals. Unset: only for a registry's formats, and for records that it would refuse."});
+              "times and decimals. Unset: as moldau.rows says."});
   return out;
 }
 
@@ -63,33 +62,13 @@ result<void> auto_converter::configure(const settings& with, bool is_key) {
       is_key);
 }
 
-result<void> auto_converter::keep_captured_nulls() {
-  return captured_rows_.emplace().configure(
-      settings(json_converter::definition(), {{"replace.null.with.default", "false"}}), is_key_);
-}
-
-result<typed_value> auto_converter::open_envelope(std::string_view topic, std::optional<bytes_view> bytes) {
-  // Debezium gives these names to the schemas of a table's change events and rows.
-  const auto is_captured = [](const result<typed_value>& got) {
-    return got && got->schema && (got->schema.name().ends_with(".Envelope") || got->schema.name().ends_with(".Value"));
-  };
-  if (!captured_rows_) return envelopes_.from_bytes(topic, bytes);
-  if (!was_captured_) {
-    if (auto got = envelopes_.from_bytes(topic, bytes); !is_captured(got)) return got;
-  }
-  auto exact = captured_rows_->from_bytes(topic, bytes);
-  was_captured_ = is_captured(exact);
-  if (was_captured_) return exact;
-  return envelopes_.from_bytes(topic, bytes);
-}
-
 result<typed_value> auto_converter::from_record(std::string_view topic, const record_view& record) {
   const std::optional<bytes_view>& bytes = is_key_ ? record.key : record.value;
   if (!bytes) return typed_value{};
   const auto known = forms_.find(topic);
   if (configured_form_ != records::form::detect) {
     if (known == forms_.end()) forms_.emplace(topic, configured_form_);
-    if (configured_form_ == records::form::envelope) return open_envelope(topic, bytes);
+    if (configured_form_ == records::form::envelope) return envelopes_.from_bytes(topic, bytes);
     MOLDAU_TRY_ASSIGN(records::decoded got, reader_->read(record));
     if (wrappers_ && got.form == records::form::protobuf) wrappers_->apply(got.content);
     return std::move(got.content);
@@ -100,10 +79,10 @@ result<typed_value> auto_converter::from_record(std::string_view topic, const re
     return is_empty_line ? typed_value{schema::string(), value("")} : typed_value{};
   }
   if (known != forms_.end() && known->second == records::form::envelope) {
-    if (auto got = open_envelope(topic, bytes)) return got;
+    if (auto got = envelopes_.from_bytes(topic, bytes)) return got;
   }
   result<records::decoded> detected = detect(topic, record, *bytes);
-  if (!detected && requires_registry_ && !has_registry_ && known == forms_.end() &&
+  if (!detected && expects_bad_records_ && !has_registry_ && known == forms_.end() &&
       (records::apparent_schema_id(*bytes) || moldau::schema::find_id_header(record.headers, is_key_) != nullptr)) {
     detected.error().code = errc::invalid_config;
   }
@@ -111,12 +90,11 @@ result<typed_value> auto_converter::from_record(std::string_view topic, const re
   if (known == forms_.end()) {
     forms_.emplace(topic, got.form);
     if (log_) log_(fmt::format("the {}s of topic {} have the form {}", role(), topic, name_of(got.form)));
-  } else if (got.form != known->second && !allows_mixed_forms_) {
+  } else if (got.form != known->second && !expects_bad_records_) {
     return bad_data(
         fmt::format("this {0} has the form {1}, but the topic's earlier {0}s had the form {2}. To read each in its own "
-                    "form, and skip "
-                    "bad records, add {0}.converter={3} and errors.tolerance=all to the connector",
-                    role(), name_of(got.form), name_of(known->second), class_name));
+                    "form, and skip bad records, add errors.tolerance=all to the connector",
+                    role(), name_of(got.form), name_of(known->second)));
   }
   if (wrappers_ && got.form == records::form::protobuf) wrappers_->apply(got.content);
   return std::move(got.content);
@@ -126,7 +104,7 @@ result<records::decoded> auto_converter::detect(std::string_view topic, const re
   auto got = reader_->read(record);
   if (!got || got->form == records::form::envelope) {
     // Unlike the reader, JsonConverter can replace nulls with defaults, and ignores headers.
-    auto opened = open_envelope(topic, bytes);
+    auto opened = envelopes_.from_bytes(topic, bytes);
     if (opened && !bytes.empty())
       return records::decoded{.form = records::form::envelope, .content = *std::move(opened)};
   }
@@ -140,8 +118,13 @@ result<records::decoded> auto_converter::detect(std::string_view topic, const re
     return records::decoded{.form = records::form::text, .content = {schema::string(), value(as_text(bytes))}};
   }
   if (got->form != records::form::text || is_key_) return got;
-  // A damaged record looks like text too, so text is never taken for a value. That leaves one meaning for `12.5`.
+  const auto known = forms_.find(topic);
+  if (known != forms_.end() && known->second == records::form::text) return got;
+  // A damaged record looks like text too. So only a first record that can't be JSON makes a topic one of text, and only
+  // for a task that would fail at the next JSON.
   auto scalar = reader_->read_as(records::form::json, record);
+  const bool may_be_json = std::string_view("{[\"").contains(as_text(bytes).front());
+  if (!scalar && !may_be_json && known == forms_.end() && !expects_bad_records_) return got;
   return scalar ? scalar : undetected(*got, bytes);
 }
 
@@ -150,10 +133,7 @@ std::unexpected<error> auto_converter::undetected(const records::decoded& got, b
   if (got.form == records::form::text) {
     // Skipping is advised only for a damaged object, because it would empty a topic of plain text.
     const std::string skipping =
-        as_text(bytes).starts_with('{')
-            ? fmt::format("To skip such records, set errors.tolerance=all, key.converter={0} and value.converter={0}. ",
-                          class_name)
-            : "";
+        as_text(bytes).starts_with('{') ? "To skip such records, set errors.tolerance=all. " : "";
     return bad_data(fmt::format("the value isn't JSON{}. {}{} if the whole topic holds plain text", note, skipping,
                                 advice("form=string")));
   }

@@ -27,22 +27,18 @@ class auto_converter final : public record_converter {
   /// Writes an envelope, unless the topic's form is plain JSON, text or bytes.
   result<std::optional<shared_bytes>> to_bytes(std::string_view topic, const schema& type, const value& in) override;
 
-  /// For a task that skips bad records: one odd record at its start would otherwise make it skip all the others.
-  void allow_mixed_forms() { allows_mixed_forms_ = true; }
-  /// For the same task: a registry's format without its URL is then `errc::invalid_config`, and no bad record, unless
-  /// the topic has had records of another form.
-  void require_registry() { requires_registry_ = true; }
+  /// For a task that skips bad records. One odd record at its start must not make it skip all the others, so each
+  /// record is read in its own form. A registry's format without its URL is `errc::invalid_config`, and no bad record,
+  /// unless the topic has had records of another form.
+  void expect_bad_records() { expects_bad_records_ = true; }
   /// For a sink that only writes values out as text: text and plain JSON are one form, and arrive as they are.
   void keep_text() { keeps_text_ = true; }
-  /// A null in a row of change data capture stays null, since it is the table's value and not an omission.
-  [[nodiscard]] result<void> keep_captured_nulls();
   /// `log` gets a line for each topic's form, on the thread that converts.
   void set_log(std::function<void(std::string)> log) { log_ = std::move(log); }
   /// The setting `rows`, which `sink_rows` applies.
   [[nodiscard]] std::optional<bool> wants_rows() const { return wants_rows_; }
 
  private:
-  [[nodiscard]] result<typed_value> open_envelope(std::string_view topic, std::optional<bytes_view> bytes);
   [[nodiscard]] result<records::decoded> detect(std::string_view topic, const record_view& record, bytes_view bytes);
   [[nodiscard]] std::unexpected<error> undetected(const records::decoded& got, bytes_view bytes) const;
   /// The sentence that tells how to set one of this converter's properties.
@@ -51,17 +47,13 @@ class auto_converter final : public record_converter {
 
   bool is_key_ = false;
   bool has_registry_ = false;
-  bool allows_mixed_forms_ = false;
-  bool requires_registry_ = false;
+  bool expects_bad_records_ = false;
   bool keeps_text_ = false;
   std::optional<bool> wants_rows_;
   records::form configured_form_ = records::form::detect;
   std::optional<records::reader> reader_;
   std::optional<wrapper_opener> wrappers_;
   json_converter envelopes_;
-  std::optional<json_converter> captured_rows_;
-  /// The last envelope was a captured row, so `captured_rows_` tries the next one first.
-  bool was_captured_ = false;
   std::map<std::string, records::form, std::less<>> forms_;
   std::function<void(std::string)> log_;
 };

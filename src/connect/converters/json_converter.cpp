@@ -56,7 +56,7 @@ config_definition json_converter::definition() {
            .ignores_case = true},
           {.name = "replace.null.with.default",
            .type = config_type::boolean,
-           .default_value = "true",
+           .default_value = "false",
            .importance = importance::low,
            .doc = "Whether a null field that has a default is written and read as that.",
            .group = "Serialization",
@@ -101,9 +101,8 @@ schema json_converter::find_readable_type(const schema& type, const value& in) c
     return in.kind() == value_kind::timestamp ? schema::timestamp() : schema();
   }
   const values::logical_kind kind = values::logical_type_of(type).kind;
-  return (kind == values::logical_kind::decimal ? has_readable_decimals_ : kind != values::logical_kind::none)
-             ? type
-             : schema();
+  if (kind == values::logical_kind::none) return {};
+  return (kind == values::logical_kind::decimal ? has_readable_decimals_ : has_readable_times_) ? type : schema();
 }
 
 result<void> json_converter::append(std::string& to, const schema& type, const value& in) const {
@@ -116,7 +115,7 @@ result<void> json_converter::append(std::string& to, const schema& type, const v
     to += "null";
     return {};
   }
-  if (has_readable_times_) {
+  if (has_typed_values_) {
     if (const schema logical = find_readable_type(type, in))
       return values::append_json(to, values::to_readable(logical, in));
   }

@@ -22,17 +22,20 @@ class json_converter final : public lending_converter {
   result<std::optional<bytes_view>> lend(const schema& type, const value& in) override;
   result<typed_value> from_bytes(std::string_view topic, std::optional<bytes_view> in) override;
 
-  /// JSON without schemas then has dates and times in ISO 8601, and with `includes_decimals` also plain numbers.
-  void write_readable_values(bool includes_decimals) {
-    has_readable_times_ = !has_schemas_;
-    has_readable_decimals_ = !has_schemas_ && includes_decimals;
+  /// JSON without schemas then takes dates that lack a schema, and writes them in ISO 8601. It writes decimals as plain
+  /// numbers with `has_plain_decimals`, and all dates and times in ISO 8601 with `has_iso_times`.
+  void write_typed_values(bool has_plain_decimals, bool has_iso_times) {
+    has_typed_values_ = !has_schemas_;
+    has_readable_decimals_ = has_plain_decimals;
+    has_readable_times_ = has_iso_times;
   }
-  [[nodiscard]] bool writes_readable_values() const { return has_readable_times_; }
+  [[nodiscard]] bool writes_typed_values() const { return has_typed_values_; }
+  [[nodiscard]] bool has_schemas() const { return has_schemas_; }
   /// Whether it has written a decimal in base64 without its schema.
   [[nodiscard]] bool has_written_bare_base64() const { return has_written_bare_base64_; }
 
  private:
-  /// The logical type of a value that `write_readable_values` applies to; none for others.
+  /// The logical type of a value that `write_typed_values` applies to; none for others.
   [[nodiscard]] schema find_readable_type(const schema& type, const value& in) const;
   [[nodiscard]] result<void> append(std::string& to, const schema& type, const value& in) const;
   [[nodiscard]] result<void> append_plain(std::string& to, const schema& type, const value& in) const;
@@ -45,6 +48,7 @@ class json_converter final : public lending_converter {
   bool is_key_ = false;
   bool has_schemas_ = true;
   bool has_numeric_decimals_ = false;
+  bool has_typed_values_ = false;
   bool has_readable_times_ = false;
   bool has_readable_decimals_ = false;
   mutable bool has_written_bare_base64_ = false;

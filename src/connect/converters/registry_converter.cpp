@@ -69,7 +69,7 @@ void add_subject_keys(config_definition& to) {
                 .least = -1});
   add_flag(to, "keep.schemas.compatible", false,
            "For values: whether new fields are optional, Avro's decimals can change their scale, and Protobuf's fields "
-           "keep their numbers. True in edition 2027.");
+           "keep their numbers.  True with moldau.typed.values.");
   add_flag(to, "normalize.schemas", false, "Whether the registry normalizes the schemas.");
   for (const std::string_view role : {"key", "value"}) {
     config_key& key = to.emplace_back(config_key{.name = fmt::format("{}.subject.name.strategy", role),
@@ -97,7 +97,7 @@ void add_format_keys(config_definition& to, schemas::format type) {
   if (type == schemas::format::avro) {
     add_flag(to, "enhanced.avro.schema.support", false, "Write enums as enums, and name a union's fields in full.");
     add_flag(to, "keep.field.names", false,
-             "Scrub invalid names, with a mark by which moldau reads them unchanged. True in edition 2027.");
+             "Scrub invalid names, with a mark by which moldau reads them unchanged.  True with moldau.typed.values.");
   } else if (type == schemas::format::protobuf) {
     add_flag(to, "optional.for.nullables", true,
              "Mark nullable fields as optional; otherwise a null becomes 0 or empty.");
@@ -105,7 +105,8 @@ void add_format_keys(config_definition& to, schemas::format type) {
     add_flag(to, "allow.null.as.empty", false,
              "Write a null as empty, instead of refusing it, in a field that can't hold one, such as a list or a map.");
     add_flag(to, "mark.null.lists", false,
-             "Write a null list or map as empty, with a mark by which moldau reads it as null. True in edition 2027.");
+             "Write a null list or map as empty, with a mark by which moldau reads it as null.  True with "
+             "moldau.typed.values.");
     add_flag(to, "allow.time.truncation", false,
              "Cut times that are finer than a millisecond, instead of refusing them.");
     add_fixed(to, "wrapper.for.raw.primitives", "true");
@@ -333,7 +334,8 @@ result<std::string> registry_converter::subject_for(std::string_view topic, cons
 
 result<typed_value> registry_converter::from_record(std::string_view, const record_view& record) {
   const std::optional<bytes_view> in = is_key_ ? record.key : record.value;
-  if (!in) return typed_value{};
+  // The record of a TRUNCATE has an empty key in a compacted topic.
+  if (!in || (is_key_ && in->empty() && schemas::find_id_header(record.headers, true) == nullptr)) return typed_value{};
   MOLDAU_TRY_ASSIGN(const auto found, schemas_->resolve(*in, schemas::find_id_header(record.headers, is_key_)));
   MOLDAU_TRY(check_format(found.writer->id(), found.writer->parsed()));
   auto decoded = found.writer->parsed().to_connect(found.payload, options_);

@@ -6,7 +6,6 @@
 #include <utility>
 
 #include "connect/connector_keys.hpp"
-#include "connect/edition.hpp"
 #include "connect/rest/answers.hpp"
 #include "connect/rest/json_body.hpp"
 #include "core/values/percent_encoding.hpp"
@@ -170,11 +169,8 @@ rt::task<result<void>> rest_api::put(std::string name, properties config, std::o
   }
   const configured_connector* const before = in_.configs.find(name);
   MOLDAU_CO_TRY(keep_secrets(in_.known, config, before != nullptr ? before->config : properties()));
-  auto checked = co_await in_.home.offload([&] {
-    const auto type = in_.known.find_connector(settings({}, config).text("connector.class"));
-    return validate_connector(in_.known, in_.config, type ? with_edition(in_.config, **type, config) : config,
-                              in_.resolve);
-  });
+  auto checked =
+      co_await in_.home.offload([&] { return validate_connector(in_.known, in_.config, config, in_.resolve); });
   if (!checked) co_return std::unexpected(checked.error());
   if (const auto errors = checked->errors(); !errors.empty()) {
     std::string why =

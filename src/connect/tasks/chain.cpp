@@ -13,7 +13,7 @@
 #include "connect/transforms/marked_deletions.hpp"
 #include "connect/transforms/surprises.hpp"
 #include "connect/transforms/tombstones.hpp"
-#include "core/values/opt_in_settings.hpp"
+#include "core/values/common_settings.hpp"
 #include "moldau/connect/drop.hpp"
 
 namespace moldau::connect {
@@ -27,19 +27,16 @@ bool skips_bad_records(const environment& in) {
 bool detects_by_default(const environment& in, const std::string& role) {
   if (in.connector->kind != abi::plugin_kind::sink || role == "header.converter") return false;
   if (in.config.contains(role)) return false;
-  const bool wants_rows = settings({}, in.config).flag("value.converter.rows");
-  if (wants_rows && role == "value.converter") return true;
-  const bool may_skip_forms = !wants_rows && !settings({}, in.config).flag(values::opt_in::skip_only_bad_records);
-  if ((skips_bad_records(in) && may_skip_forms) || in.worker->is_given(role)) return false;
+  if (role == "value.converter" && settings({}, in.config).flag("value.converter.rows")) return true;
+  if (in.worker->is_given(role)) return false;
   return std::ranges::none_of(json_converter::definition(),
                               [&](const config_key& key) { return in.worker->is_given(role + "." + key.name); });
 }
 
 /// Gives a transform those of its connector's settings that concern it.
 void inherit_settings(const settings& connector, properties& transform) {
-  if (connector.flag(values::opt_in::keep_nulls)) transform.try_emplace("replace.null.with.default", "false");
-  for (const std::string_view name : {values::opt_in::typed_values, values::opt_in::strict_masks,
-                                      std::string_view("unavailable.value.placeholder")}) {
+  for (const std::string_view name :
+       {values::common::typed_values, std::string_view("unavailable.value.placeholder")}) {
     if (connector.has(name)) transform.try_emplace(std::string(name), connector.text(name));
   }
   // The outbox router needs no schema for a payload that is written as plain JSON.
@@ -132,16 +129,14 @@ result<transform_chain> transform_chain::make(plugins& known, const properties& 
     if (const auto fields = list_changed_fields(made.class_name, with); !fields.empty()) {
       made.changed_fields.emplace(name, made.class_name, fields);
     }
-    if (all.flag(values::opt_in::keep_nulls)) {
-      made.change = keep_tombstones(std::move(made.change), made.class_name, with, earlier_fields);
-      if (all.has(marks_deletions_key)) {
-        const bool extracts_row = made.class_name.ends_with("ExtractNewRecordState") ||
-                                  (made.class_name.ends_with("ExtractField$Value") && with.text("field") == "after");
-        made.change = extracts_row && all.flag(values::opt_in::rows)
-                          ? std::make_unique<deletion_marking>(std::move(made.change))
-                          : keep_marked_deletions(std::move(made.change), **type, own);
-        made.batches = dynamic_cast<batch_transform*>(made.change.get());
-      }
+    made.change = keep_tombstones(std::move(made.change), made.class_name, with, earlier_fields);
+    if (all.has(marks_deletions_key)) {
+      const bool extracts_row = made.class_name.ends_with("ExtractNewRecordState") ||
+                                (made.class_name.ends_with("ExtractField$Value") && with.text("field") == "after");
+      made.change = extracts_row && values::common::is_on(all, values::common::rows)
+                        ? std::make_unique<deletion_marking>(std::move(made.change))
+                        : keep_marked_deletions(std::move(made.change), **type, own);
+      made.batches = dynamic_cast<batch_transform*>(made.change.get());
     }
     for (const std::string_view key : {"field", "fields", "spec", "renames", "query"}) {
       earlier_fields += fmt::format(" {}", with.text(key));
@@ -298,14 +293,10 @@ result<named_converter> make_converter(const environment& in, const std::string&
     given.try_emplace("rows", rows->second);
   }
   const settings connector({}, in.config);
-  if (connector.flag(values::opt_in::keep_nulls) && has_key("replace.null.with.default")) {
-    given.try_emplace("replace.null.with.default", "false");
-  }
-  // The registry refuses a new column in an open object of JSON Schema.
-  if (connector.flag(values::opt_in::typed_values) && has_key("object.additional.properties")) {
-    given.try_emplace("object.additional.properties", "false");
-  }
-  if (connector.flag(values::opt_in::typed_values)) {
+  const bool keeps_types = values::common::is_on(connector, values::common::typed_values);
+  if (keeps_types) {
+    // The registry refuses a new column in an open object of JSON Schema.
+    if (has_key("object.additional.properties")) given.try_emplace("object.additional.properties", "false");
     const std::string key =
         in.connector->kind == abi::plugin_kind::sink ? "wrapper.for.nullables" : "keep.schemas.compatible";
     if (has_key(key)) given.try_emplace(key, "true");
@@ -314,24 +305,15 @@ result<named_converter> make_converter(const environment& in, const std::string&
     if (has_key("mark.null.lists")) given.try_emplace("mark.null.lists", "true");
   }
   const bool has_decimal_format = given.contains("decimal.format");
-  // This is the default of JsonConverter, whose place it takes.
-  const bool has_default_nulls = detects && given.try_emplace("replace.null.with.default", "true").second;
-  // A captured NULL is the table's value, so the column's default would be wrong.
-  if (role == "value.converter" && !is_own && !in.worker->is_given(role) &&
-      in.connector->kind == abi::plugin_kind::source && in.connector->class_name.starts_with("io.debezium.")) {
-    given.try_emplace("replace.null.with.default", "false");
-  }
   const settings with(keys, std::move(given));
   MOLDAU_TRY(out.by->configure(with, role.starts_with("key")));
   if (auto* const detecting = dynamic_cast<auto_converter*>(out.by.get())) {
-    if (has_default_nulls) MOLDAU_TRY(detecting->keep_captured_nulls());
-    if (skips_bad_records(in)) detecting->allow_mixed_forms();
-    if (skips_bad_records(in) && connector.flag(values::opt_in::skip_only_bad_records)) detecting->require_registry();
+    if (skips_bad_records(in)) detecting->expect_bad_records();
     detecting->set_log([&in](const std::string& line) { in.say(severity::info, line); });
   }
   auto* const json = dynamic_cast<json_converter*>(out.by.get());
   if (json != nullptr && in.connector->kind == abi::plugin_kind::source) {
-    if (connector.flag(values::opt_in::typed_values)) json->write_readable_values(!has_decimal_format);
+    if (keeps_types) json->write_typed_values(!has_decimal_format, connector.flag(values::common::iso_times));
     if (!has_decimal_format) out.unchecked = json;
   }
   out.lender = dynamic_cast<lending_converter*>(out.by.get());

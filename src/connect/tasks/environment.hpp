@@ -81,11 +81,12 @@ struct environment {
   /// and there is no newer one, the second when all committed offsets have been read.
   std::function<std::future<result<void>>()> admit;
   std::function<std::future<result<void>>()> read_offsets;
-  /// Only for those sources, after `read_offsets`: completes `config` and sets `edition_note`.
-  std::function<void(environment&)> apply_edition_form;
-
-  /// For the status, if the task doesn't get all defaults of its edition.
-  std::string edition_note = {};
+  /// The calls of kept_settings.hpp, for a connector with offsets and for one without; any thread.
+  std::function<std::future<result<void>>()> keep_former_settings;
+  std::function<std::future<result<void>>()> drop_former_settings;
+  std::function<properties()> kept_settings;
+  /// The sink has been assigned a partition since its offsets were last reset.
+  bool has_topic_ids = false;
 
   std::shared_ptr<control> wishes = std::make_shared<control>();
   std::shared_ptr<task_counts> counts = std::make_shared<task_counts>();

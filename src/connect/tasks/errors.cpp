@@ -12,7 +12,6 @@
 #include "core/values/backoff.hpp"
 #include "core/values/java_text.hpp"
 #include "core/values/json.hpp"
-#include "core/values/opt_in_settings.hpp"
 
 namespace moldau::connect {
 namespace {
@@ -41,7 +40,7 @@ std::unexpected<error> dead_letter_refused(std::string_view topic, std::int64_t 
       offset, topic, why.message));
 }
 
-result<void> ensure_dead_letter_topic(const environment& env, task_status& status, const std::string& name) {
+result<bool> ensure_dead_letter_topic(const environment& env, task_status& status, const std::string& name) {
   constexpr std::string_view factor = "errors.deadletterqueue.topic.replication.factor";
   const settings with({}, env.config);
   client::new_topic wanted{
@@ -95,8 +94,7 @@ result<void> error_handler::start() {
   if (with.has("errors.retry.delay.max.ms")) retry_delay_max_ms_ = with.integer("errors.retry.delay.max.ms");
   tolerates_all_ = detail::trim(with.text("errors.tolerance")) == "all";
   logs_ = with.flag("errors.log.enable");
-  skips_only_bad_records_ = with.flag(values::opt_in::skip_only_bad_records);
-  logs_skips_ = skips_only_bad_records_ && !with.has("errors.log.enable");
+  logs_skips_ = !with.has("errors.log.enable");
   logs_records_ = with.flag("errors.log.include.messages");
   if (env_.connector->kind != abi::plugin_kind::sink) return {};
   dead_letter_topic_ = detail::trim(with.text("errors.deadletterqueue.topic.name"));
@@ -149,7 +147,7 @@ result<void> error_handler::give_up(stage where, std::string_view class_name, co
   counts.last_error_ms = env_.wall_ms();
   if (env_.wishes->is_stopping() && why.retriable()) return fail(errc::cancelled, "the task is stopping");
   // A missing setting would hit the good records too.
-  if (skips_only_bad_records_ && tolerates_all_ && why.code == errc::invalid_config) {
+  if (tolerates_all_ && why.code == errc::invalid_config) {
     return fatal(explain_bad_record(where, class_name, of, why));
   }
   if (logs_) log_mistake(where, class_name, of, why);
@@ -168,7 +166,7 @@ result<void> error_handler::give_up(stage where, std::string_view class_name, co
 void error_handler::publish_skips() {
   constexpr std::chrono::seconds interval{2};
   const std::int64_t count = env_.counts->skipped.load(std::memory_order_relaxed);
-  if (!skips_only_bad_records_ || count == published_skips_) return;
+  if (count == published_skips_) return;
   if (published_skips_ > 0 && env_.now() - skips_published_at_ < interval) return;
   published_skips_ = count;
   skips_published_at_ = env_.now();

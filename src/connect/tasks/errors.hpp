@@ -114,7 +114,6 @@ class error_handler {
   std::int64_t retry_timeout_ms_ = 0;
   std::int64_t retry_delay_max_ms_ = 60'000;
   bool tolerates_all_ = false;
-  bool skips_only_bad_records_ = false;
   bool logs_skips_ = false;
   std::int64_t published_skips_ = 0;
   executor::time_point skips_published_at_;

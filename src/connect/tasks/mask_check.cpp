@@ -9,8 +9,8 @@
 #include "connect/transforms/field_protection.hpp"
 #include "connect/transforms/marked_deletions.hpp"
 #include "connect/transforms/nested_fields.hpp"
+#include "core/values/common_settings.hpp"
 #include "core/values/inferred_types.hpp"
-#include "core/values/opt_in_settings.hpp"
 #include "core/values/wrapped_rows.hpp"
 
 namespace moldau::connect {
@@ -79,7 +79,7 @@ mask_check::mask_check(std::string alias, std::string_view class_name, const fie
     : alias_(std::move(alias)),
       short_class_(class_name.substr(class_name.rfind('.') + 1)),
       is_key_(transform.protects_key()),
-      is_strict_(connector.flag(values::opt_in::strict_masks)),
+      is_strict_(values::common::is_on(connector, values::common::strict_masks)),
       has_one_topic_(names_one_topic(connector)) {
   for (const std::string& name : transform.protected_fields()) fields_[name];
 }
@@ -118,7 +118,7 @@ result<void> mask_check::check(const record& in, task_status& status) {
   // The row of a deletion has only the key's fields.
   const bool is_deletion = !type && part[deletion_marker] == value(true);
   for (auto& [name, state] : fields_) {
-    if (!has_field(part, name, is_strict_)) {
+    if (!has_field(part, name, is_mask_)) {
       if (is_deletion) continue;
       if (!is_mask_) {
         note_unmatched(part, name);

@@ -10,7 +10,6 @@
 #include "connect/tasks/record_lookup.hpp"
 #include "connect/tasks/topic_rules.hpp"
 #include "core/base/assert.hpp"
-#include "core/values/opt_in_settings.hpp"
 
 namespace moldau::connect {
 namespace {
@@ -18,6 +17,7 @@ namespace {
 constexpr std::chrono::milliseconds poll_time{500};
 /// Topic ids are checked at this interval while records arrive, and before every commit.
 constexpr std::chrono::seconds topic_check_interval{1};
+constexpr std::int64_t topics_refresh_ms = 3'000;
 constexpr std::int64_t retry_default_ms = 100;
 constexpr std::int64_t retry_longest_ms = 24LL * 3600 * 1000;
 constexpr std::string_view sink_task_class = "org.apache.kafka.connect.sink.SinkTask";
@@ -110,9 +110,6 @@ result<void> sink_runner::open() {
       if (!may_pass || !env_.wishes->wait_ms(retry_default_ms)) return std::unexpected(why);
     }
   };
-  MOLDAU_TRY(
-      pipeline_.start([this](const std::string& advice) { status_.set_note(note::rows, advice); }, count_partitions));
-  may_read_ahead_ = pipeline_.may_decode_ahead();
   MOLDAU_TRY_ASSIGN(auto options, env_.worker->consumer_options(env_.id, env_.config));
   // Nobody else has that name, unless somebody chose another for all tasks.
   if (options.group_id && options.client.client_id == "connector-consumer-" + env_.id.text()) {
@@ -120,11 +117,15 @@ result<void> sink_runner::open() {
   }
   MOLDAU_TRY_ASSIGN(admin_, client::admin::make(options.client));
   group_id_ = options.group_id.value_or("");
+  MOLDAU_TRY_ASSIGN(const bool has_offsets, env_.has_topic_ids ? result<bool>(true) : has_group_offsets());
+  MOLDAU_TRY(apply_kept_settings(env_, status_, has_offsets));
+  MOLDAU_TRY(pipeline_.start(count_partitions));
+  may_read_ahead_ = pipeline_.may_decode_ahead();
   const settings with({}, env_.config);
   pattern_ = detail::trim(with.text("topics.regex"));
-  const std::int64_t refresh_ms = with.has(values::opt_in::topics_refresh_ms)
-                                      ? with.integer(values::opt_in::topics_refresh_ms)
-                                      : options.client.metadata_max_age_ms;
+  const bool has_own_age =
+      with.has("consumer.override.metadata.max.age.ms") || env_.worker->is_given("consumer.metadata.max.age.ms");
+  const std::int64_t refresh_ms = has_own_age ? options.client.metadata_max_age_ms : topics_refresh_ms;
   refresh_interval_ = std::chrono::milliseconds(std::clamp(refresh_ms, retry_default_ms, retry_longest_ms));
   // A matching topic that is deleted must stay deleted.
   if (!pattern_.empty()) options.allow_auto_create_topics = false;
@@ -141,6 +142,15 @@ result<void> sink_runner::open() {
   if (!pattern_.empty()) return {};
   topic_notes_.start(*admin_, with.list("topics"));
   return subscribe(with.list("topics"));
+}
+
+result<bool> sink_runner::has_group_offsets() {
+  while (true) {
+    const auto found = status_.wait(admin_->group_offsets(group_id_), stall::brokers, "the brokers");
+    if (found) return !found->empty();
+    if (found.error().code == errc::group_id_not_found) return false;
+    if (!found.error().retriable() || !env_.wishes->wait_ms(retry_default_ms)) return std::unexpected(found.error());
+  }
 }
 
 result<void> sink_runner::subscribe(std::vector<std::string> topics) {
@@ -566,8 +576,7 @@ result<void> sink_runner::report(const record& which, const error& why) {
   if (raw == nullptr && state != nullptr && state->has_deferred()) raw = find_original(deferred_raw_, which);
   result<void> done = raw == nullptr ? report_late(which, why)
                                      : errors_.give_up(stage::task_put, sink_task_class,
-                                                       {which.original_topic, which.original_partition, raw},
-                                                       pipeline_.explain(which.original_topic, why));
+                                                       {which.original_topic, which.original_partition, raw}, why);
   // The task may store an offset past this record as soon as this returns.
   if (done) done = errors_.flush();
   if (done) {

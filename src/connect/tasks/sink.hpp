@@ -40,6 +40,7 @@ class sink_runner {
 
   [[nodiscard]] result<void> go();
   [[nodiscard]] result<void> open();
+  [[nodiscard]] result<bool> has_group_offsets();
   [[nodiscard]] result<void> subscribe(std::vector<std::string> topics);
   /// With `topics.regex`: subscribes to the topics that match now.
   [[nodiscard]] result<void> refresh_subscription();

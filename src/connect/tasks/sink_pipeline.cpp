@@ -9,8 +9,8 @@
 #include "connect/converters/simple_converters.hpp"
 #include "connect/transforms/marked_deletions.hpp"
 #include "connect/transforms/unavailable.hpp"
+#include "core/values/common_settings.hpp"
 #include "core/values/copy_marks.hpp"
-#include "core/values/opt_in_settings.hpp"
 
 namespace moldau::connect {
 namespace {
@@ -75,10 +75,14 @@ std::optional<std::string_view> find_placeholder_field(const value& row, const v
 
 bool deletes_by_key(const sink_declaration& sink, const settings& config) {
   if (sink.events != applied_events::none) return true;
+  const bool applies_changes = values::common::is_on(config, values::common::apply_changes);
   if (sink.ids == document_ids::from_keys) {
+    if (!config.has("behavior.on.null.values")) return applies_changes;
     return detail::equals_without_case(detail::trim(config.text("behavior.on.null.values")), "delete");
   }
-  return sink.upserts ? config.flag("delete.enabled") : config.flag("delete.on.null.values");
+  if (sink.upserts) return config.has("delete.enabled") ? config.flag("delete.enabled") : sink.applies_truncations;
+  if (config.has("delete.on.null.values")) return config.flag("delete.on.null.values");
+  return applies_changes && sink.style == value_style::bson && !config.has("document.id.strategy");
 }
 
 /// Whether the target may be a copy of a table, rather than a log of its changes.
@@ -97,8 +101,7 @@ value with_change(const value& event, std::string_view operation, const value& b
 
 }  // namespace
 
-result<void> sink_pipeline::start(std::function<void(const std::string&)> advise, partition_counter count_partitions) {
-  advise_ = std::move(advise);
+result<void> sink_pipeline::start(partition_counter count_partitions) {
   count_partitions_ = std::move(count_partitions);
   MOLDAU_TRY_ASSIGN(sink_, env_.connector->declare_sink(env_.config));
   properties chain_config = env_.config;
@@ -112,11 +115,15 @@ result<void> sink_pipeline::start(std::function<void(const std::string&)> advise
   if (detecting != nullptr && sink_.prints_values && chain_->empty()) detecting->keep_text();
   const settings with({}, env_.config);
   rows_.emplace(sink_, with, wants_rows());
-  if (!handles_placeholder(env_.connector->definition(), sink_, with)) placeholder_ = read_placeholder(with);
-  deletes_filtered_rows_ = with.flag(values::opt_in::rows) && deletes_by_key(sink_, with);
+  // Without an insert.mode, the SQL sink upserts only records that have a key.
+  upserts_keyless_rows_ =
+      sink_.upserts && (with.has("insert.mode") ||
+                        !std::ranges::contains(env_.connector->definition(), "insert.mode", &config_key::name));
   const bool passes_records_on = sink_.rows == row_need::none && chain_->empty();
-  refuses_placeholder_ =
-      !passes_records_on && (with.flag(values::opt_in::rows) || with.flag(values::opt_in::typed_values));
+  if (!passes_records_on && !handles_placeholder(env_.connector->definition(), sink_, with)) {
+    placeholder_ = read_placeholder(with);
+  }
+  deletes_filtered_rows_ = values::common::is_on(with, values::common::rows) && deletes_by_key(sink_, with);
   return {};
 }
 
@@ -126,7 +133,7 @@ std::optional<bool> sink_pipeline::wants_rows() const {
   if (detecting != nullptr && detecting->wants_rows().has_value()) return detecting->wants_rows();
   const bool passes_through = sink_.rows == row_need::none || dynamic_cast<const string_converter*>(by) != nullptr ||
                               dynamic_cast<const bytes_converter*>(by) != nullptr;
-  if (!passes_through && settings({}, env_.config).flag(values::opt_in::rows)) return true;
+  if (!passes_through && values::common::is_on(settings({}, env_.config), values::common::rows)) return true;
   // A named converter behaves as it does in Kafka Connect.
   return detecting != nullptr ? std::nullopt : std::optional(false);
 }
@@ -168,11 +175,11 @@ result<void> sink_pipeline::add_row(topic_state& topic, const handled_record& wh
                                     pending_records& to) {
   if (row.is_truncation) return add_truncation(topic, which, row, to);
   const record_view& raw = *which.original;
-  if (!topic.history.advice.empty()) pass_advice(topic);
-  if (sink_.upserts && !raw.key) check_order(topic);
+
+  if (upserts_keyless_rows_ && !raw.key) check_order(topic);
   if (row.key.value.map_size() == 2 || row.content.value.map_size() == 2) check_envelopes(topic, row);
   if (chain_->empty() && row.content.value.kind() >= value_kind::map) {
-    MOLDAU_TRY_ASSIGN(const bool is_kept, check_placeholder(topic, which, row.content.value));
+    MOLDAU_TRY_ASSIGN(const bool is_kept, check_placeholder(which, row.content.value));
     if (!is_kept) return {};
   }
   if (raw.headers.size() == (row.has_type_header ? 1 : 0) && chain_->empty()) {
@@ -320,33 +327,23 @@ result<void> sink_pipeline::add_transformed(topic_state& topic, const handled_re
                                             const row_origin& origin, pending_records& to) {
   rows_->adapt(*which.original, one, topic.history);
   if (!origin.event.is_null()) MOLDAU_TRY(restore_event(topic, which, origin, one));
-  if (!topic.history.advice.empty()) pass_advice(topic);
-  MOLDAU_TRY_ASSIGN(const bool is_kept, check_placeholder(topic, which, one.value));
+
+  MOLDAU_TRY_ASSIGN(const bool is_kept, check_placeholder(which, one.value));
   if (is_kept) to.add(std::move(one));
   return {};
 }
 
-result<bool> sink_pipeline::check_placeholder(topic_state& topic, const handled_record& which, const value& row) {
-  if (placeholder_.text().empty() || topic.has_warned_of_placeholder) return true;
+result<bool> sink_pipeline::check_placeholder(const handled_record& which, const value& row) {
+  if (placeholder_.text().empty()) return true;
   const std::optional<std::string_view> field = find_placeholder_field(row, placeholder_);
   if (!field) return true;
-  if (refuses_placeholder_) {
-    error why = refuse_placeholder(*field).error();
-    why.message +=
-        ". That doesn't change the records that are in the topic already. Skip those with errors.tolerance=all, and "
-        "send their rows again with an incremental snapshot. Or set unavailable.value.placeholder to nothing, which "
-        "writes the placeholder";
-    MOLDAU_TRY(errors_.give_up(stage::task_put, env_.connector->class_name, which, why));
-    return false;
-  }
-  topic.has_warned_of_placeholder = true;
-  errors_.status().warn(
-      fmt::format("placeholder in {}", topic.name),
-      fmt::format("The sink writes {} in place of the field {} of {}, first at offset {}, because an update doesn't "
-                  "log a large value that it leaves unchanged. Set REPLICA IDENTITY FULL on the source table to get "
-                  "whole rows",
-                  placeholder_.text(), *field, topic.name, which.original->offset.value()));
-  return true;
+  error why = refuse_placeholder(*field).error();
+  why.message +=
+      ". That doesn't change the records that are in the topic already. Skip those with errors.tolerance=all, and "
+      "send their rows again with an incremental snapshot. Or set unavailable.value.placeholder to nothing, which "
+      "writes the placeholder";
+  MOLDAU_TRY(errors_.give_up(stage::task_put, env_.connector->class_name, which, why));
+  return false;
 }
 
 void sink_pipeline::check_envelopes(topic_state& topic, const sink_row& row) {
@@ -366,10 +363,6 @@ void sink_pipeline::check_envelopes(topic_state& topic, const sink_row& row) {
                   is_value ? "value.converter.schemas.enable=true" : ""));
 }
 
-void sink_pipeline::pass_advice(topic_state& topic) {
-  advise_(std::exchange(topic.history.advice, {}));
-}
-
 void sink_pipeline::check_order(topic_state& topic) {
   if (!topic.has_several_partitions || std::exchange(topic.has_warned_of_order, true)) return;
   errors_.status().warn(
@@ -378,12 +371,6 @@ void sink_pipeline::check_order(topic_state& topic) {
                   "overwrite a newer one. Key the records at their source, with key.by.primary.key=true for the SQL "
                   "source or with the transform ValueToKey",
                   topic.name));
-}
-
-error sink_pipeline::explain(std::string_view topic, error refusal) const {
-  const auto found = topics_.find(topic);
-  if (found == topics_.end()) return refusal;
-  return rows_->explain(found->second.history, std::move(refusal));
 }
 
 }  // namespace moldau::connect

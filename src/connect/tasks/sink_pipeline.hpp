@@ -28,7 +28,7 @@ class sink_pipeline {
     bool has_warned_of_order = false;
     bool has_warned_of_resent_rows = false;
     bool has_warned_of_envelopes = false;
-    bool has_warned_of_placeholder = false;
+
     bool has_warned_of_filter = false;
   };
 
@@ -36,8 +36,8 @@ class sink_pipeline {
 
   using partition_counter = std::function<result<std::size_t>(const std::string& topic)>;
 
-  /// Makes the converters and transforms. `advise` is called at most once for each topic.
-  [[nodiscard]] result<void> start(std::function<void(const std::string&)> advise, partition_counter count_partitions);
+  /// Makes the converters and transforms.
+  [[nodiscard]] result<void> start(partition_counter count_partitions);
 
   /// Returns the state of the partition's topic.
   topic_state& register_partition(std::string_view topic, std::int32_t partition);
@@ -47,8 +47,6 @@ class sink_pipeline {
                                  std::optional<typed_value>& decoded, pending_records& to);
   [[nodiscard]] result<void> flush(pending_records& to);
 
-  /// Adds advice to the sink's refusal of a record.
-  [[nodiscard]] error explain(std::string_view topic, error refusal) const;
   [[nodiscard]] transform_chain& transforms() { return *chain_; }
   [[nodiscard]] converter& keys() const { return *key_.by; }
   [[nodiscard]] converter& values() const { return *value_.by; }
@@ -75,7 +73,7 @@ class sink_pipeline {
   void check_order(topic_state& topic);
   void check_envelopes(topic_state& topic, const sink_row& row);
   /// Looks for the placeholder of an unchanged large value. Returns false for a record that is skipped.
-  [[nodiscard]] result<bool> check_placeholder(topic_state& topic, const handled_record& which, const value& row);
+  [[nodiscard]] result<bool> check_placeholder(const handled_record& which, const value& row);
   [[nodiscard]] result<void> add_transformed(topic_state& topic, const handled_record& which, record one,
                                              const row_origin& origin, pending_records& to);
   /// Deletes the key of an updated row that no longer meets a query's condition, or warns that the target keeps it.
@@ -86,18 +84,18 @@ class sink_pipeline {
   /// Puts a transformed row back into its change event.
   [[nodiscard]] result<void> restore_event(topic_state& topic, const handled_record& which, const row_origin& origin,
                                            record& one);
-  void pass_advice(topic_state& topic);
 
   const environment& env_;
   error_handler& errors_;
-  std::function<void(const std::string&)> advise_;
+
   partition_counter count_partitions_;
   sink_declaration sink_;
   /// Matches nothing if the sink handles the placeholder itself.
   values::value_placeholder placeholder_;
-  bool refuses_placeholder_ = false;
+
   bool has_warned_of_cut_times_ = false;
   bool deletes_filtered_rows_ = false;
+  bool upserts_keyless_rows_ = false;
   named_converter key_;
   named_converter value_;
   named_converter header_;

@@ -10,6 +10,7 @@
 #include "connect/converters/record_converter.hpp"
 #include "connect/data/document_types.hpp"
 #include "core/schema/formats/id_headers.hpp"
+#include "core/values/common_settings.hpp"
 #include "core/values/copy_marks.hpp"
 #include "core/values/documents.hpp"
 #include "core/values/envelope.hpp"
@@ -17,7 +18,6 @@
 #include "core/values/json.hpp"
 #include "core/values/logical_types.hpp"
 #include "core/values/marked_times.hpp"
-#include "core/values/opt_in_settings.hpp"
 #include "core/values/wrapped_rows.hpp"
 #include "sql/records/view_header.hpp"
 
@@ -33,14 +33,6 @@ bool has_registry_format(const record_view& raw, bool is_key) {
   };
   return text.starts_with('\0') || records::find_view_header(raw.headers) ||
          (moldau::schema::find_id_header(raw.headers, is_key) != nullptr && !is_envelope());
-}
-
-bool has_decimal_field(const schema& type) {
-  if (!type) return false;
-  for (std::size_t i = 0; i < type.field_count(); ++i) {
-    if (has_decimal_field(type.field_type(i))) return true;
-  }
-  return type.name() == decimal_name || has_decimal_field(type.items());
 }
 
 std::vector<value::entry> readable_entries(const typed_value& row) {
@@ -140,18 +132,20 @@ sink_rows::sink_rows(const sink_declaration& sink, const settings& config, std::
     : sink_(sink),
       is_active_(wanted.value_or(sink.rows == row_need::preferred)),
       is_wanted_(wanted.value_or(false)),
-      keeps_types_(is_wanted_ && config.flag(values::opt_in::typed_values)),
+      keeps_types_(is_wanted_ && values::common::is_on(config, values::common::typed_values)),
       has_transforms_(!config.list("transforms").empty()),
-      finds_truncations_(sink.applies_truncations ||
-                         ((is_wanted_ || sink.events != applied_events::none) &&
-                          (config.flag(values::opt_in::rows) || config.flag(values::opt_in::typed_values)))),
-      lends_rows_(sink.events != applied_events::none && has_transforms_ && config.flag(values::opt_in::rows)),
+      finds_truncations_(sink.applies_truncations || ((is_wanted_ || sink.events != applied_events::none) &&
+                                                      (values::common::is_on(config, values::common::rows) ||
+                                                       values::common::is_on(config, values::common::typed_values)))),
+      lends_rows_(sink.events != applied_events::none && has_transforms_ &&
+                  values::common::is_on(config, values::common::rows)),
       keys_(sink.style == value_style::text_times ? sink.style : value_style::unchanged),
       values_(keeps_types_ ? value_styler(sink) : value_styler(sink.style)) {
   // Debezium's transforms need whole events.
   const auto reads_events = [&](const std::string& name) {
     const std::string_view type = config.text("transforms." + name + ".type");
-    const bool extracts_row = type.ends_with("ExtractField$Value") && config.flag(values::opt_in::rows) &&
+    const bool extracts_row = type.ends_with("ExtractField$Value") &&
+                              values::common::is_on(config, values::common::rows) &&
                               config.text("transforms." + name + ".field") == "after";
     return extracts_row || type.contains("ExtractNew") || type.contains("EventRouter");
   };
@@ -183,7 +177,7 @@ std::expected<std::optional<sink_row>, stage_error> sink_rows::read(const named_
   sink_row& row = out->emplace(*std::move(key), std::move(decoded ? *decoded : *content));
   decoded.reset();
   if (!is_active_ && !finds_truncations_) return out;
-  if (result<bool> is_kept = prepare(topic, raw, row, history); !is_kept) {
+  if (result<bool> is_kept = prepare(raw, row, history); !is_kept) {
     refuse_value(std::move(is_kept).error());
   } else if (!*is_kept) {
     out->reset();
@@ -194,12 +188,11 @@ std::expected<std::optional<sink_row>, stage_error> sink_rows::read(const named_
 void sink_rows::apply_type_header(const record_view& raw, sink_row& row) {
   const auto found = std::ranges::find(raw.headers, type_header_name, &header_view::key);
   row.has_type_header = found != raw.headers.end();
-  // A sink that writes JSON would only undo it.
-  if (!row.has_type_header || (sink_.style == value_style::json && !has_transforms_)) return;
+  if (!row.has_type_header) return;
   types_.apply(as_text(found->value.value_or(bytes_view())), row.key, row.content);
 }
 
-result<bool> sink_rows::prepare(std::string_view topic, const record_view& raw, sink_row& row, topic_history& history) {
+result<bool> sink_rows::prepare(const record_view& raw, sink_row& row, topic_history& history) {
   if (keeps_types_ && !raw.headers.empty()) apply_type_header(raw, row);
   if (sink_.applies_truncations) note_source_table(row.content, history);
   row.is_truncation = finds_truncations_ && values::is_truncation(row.key.value, row.content.value);
@@ -211,7 +204,7 @@ result<bool> sink_rows::prepare(std::string_view topic, const record_view& raw, 
       parse_extended_json(row.content, history);
     }
   }
-  if (is_active_ && !has_transforms_) adapt(topic, raw, row, history);
+  if (is_active_ && !has_transforms_) adapt(raw, row, history);
   return true;
 }
 
@@ -321,9 +314,9 @@ result<void> sink_rows::make_deletion(sink_row& row) const {
   return {};
 }
 
-void sink_rows::adapt(std::string_view topic, const record_view& raw, sink_row& row, topic_history& history) {
+void sink_rows::adapt(const record_view& raw, sink_row& row, topic_history& history) {
   const bool is_styled = is_wanted_ || has_registry_format(raw, false);
-  if (!is_wanted_ && !row.content.value.is_null()) check_first_record(topic, row.content, is_styled, history);
+
   // One document's types would decide columns that can't change later.
   if (keeps_types_ && sink_.needs_decimal_scale && values::is_inferred_schema(row.content.value.type())) {
     row.content = {.value = to_typed_document(row.content.value.type(), row.content.value)};
@@ -351,44 +344,11 @@ void sink_rows::adapt(std::string_view topic, const record_view& raw, sink_row& 
 void sink_rows::adapt(const record_view& raw, record& one, topic_history& history) {
   if (!is_active_) return;
   sink_row row{{one.key_schema, one.key}, {one.value_schema, one.value}};
-  adapt(one.original_topic, raw, row, history);
+  adapt(raw, row, history);
   one.key_schema = std::move(row.key.schema);
   one.key = std::move(row.key.value);
   one.value_schema = std::move(row.content.schema);
   one.value = std::move(row.content.value);
-}
-
-void sink_rows::check_first_record(std::string_view topic, const typed_value& content, bool is_styled,
-                                   topic_history& history) {
-  if (std::exchange(history.is_checked, true)) return;
-  const value inner = values::open_document(content).value;
-  history.has_whole_records =
-      is_event(inner) || (inner.kind() != content.value.kind() && treatment_of(content.value) != raw_values::parsed);
-  std::string finding;
-  if (history.has_whole_records) {
-    if (sink_.table == table_origin::created_by_user) return;
-    finding = fmt::format(
-        "holds {}, which {} whole. To write their rows",
-        is_event(inner) ? "change events" : "JSON documents in text or bytes",
-        sink_.table == table_origin::created_by_sink ? "a table that the sink creates gets" : "the sink writes");
-  } else if (!is_styled &&
-             (values_.changes(content.schema) || (sink_.encodes_decimals && has_decimal_field(content.schema)))) {
-    finding = "has dates, times or decimals that the sink writes in Connect's encoding. To write their values";
-  } else {
-    return;
-  }
-  history.advice = fmt::format(
-      "The topic {} {}, add value.converter.rows=true to the connector. Set it to false to keep the output "
-      "without this note",
-      topic, finding);
-}
-
-error sink_rows::explain(const topic_history& history, error refusal) const {
-  if (history.has_whole_records && sink_.table != table_origin::created_by_user) {
-    refusal.message +=
-        fmt::format(". To write the rows in these records, add {} to the connector", values::rows_settings);
-  }
-  return refusal;
 }
 
 }  // namespace moldau::connect

@@ -29,8 +29,6 @@ struct sink_row {
 
 /// The facts about a topic's earlier records on which its next row depends.
 struct topic_history {
-  bool is_checked = false;
-  bool has_whole_records = false;
   bool has_opened_events = false;
   bool has_documents = false;
   /// Its Extended JSON is parsed for the transforms, and must become text again.
@@ -43,8 +41,6 @@ struct topic_history {
   /// Set while the last record is a deletion.
   std::optional<value> deleted_key;
   deletion_column deletions;
-  /// For the user. It is set at most once, and the caller may take it.
-  std::string advice;
 };
 
 /// The step from a record's bytes to the row that a sink accepts. It decodes the record, takes the row out of a change
@@ -54,8 +50,8 @@ struct topic_history {
 /// does that. For one thread at a time, because it caches schemas.
 class sink_rows {
  public:
-  /// `wanted` is the user's choice. Without one, JSON that the sink can store stays as it would with JsonConverter, and
-  /// the user gets advice.
+  /// `wanted` is nothing with `moldau.rows=false` and detection: JSON that the sink can store stays as it would with
+  /// JsonConverter.
   sink_rows(const sink_declaration& sink, const settings& config, std::optional<bool> wanted);
 
   /// Returns nothing for a record to leave out. `decoded` is the record's value if that is decoded already, and is
@@ -67,8 +63,6 @@ class sink_rows {
                                                                          topic_history& history);
   /// For a record that has passed the sink's transforms.
   void adapt(const record_view& raw, record& one, topic_history& history);
-  /// Adds the advice to a sink's refusal of a record whose row wasn't taken out.
-  [[nodiscard]] error explain(const topic_history& history, error refusal) const;
   /// Whether a timestamp has lost digits on its way to the sink's style.
   [[nodiscard]] bool has_cut_times() const { return values_.has_cut_times(); }
 
@@ -79,15 +73,13 @@ class sink_rows {
   [[nodiscard]] raw_values treatment_of(const value& content) const;
   [[nodiscard]] result<typed_value> to_target_document(const typed_value& parsed) const;
   /// These three return false for a record to leave out. Errors: `bad_data`.
-  [[nodiscard]] result<bool> prepare(std::string_view topic, const record_view& raw, sink_row& row,
-                                     topic_history& history);
+  [[nodiscard]] result<bool> prepare(const record_view& raw, sink_row& row, topic_history& history);
   [[nodiscard]] result<bool> open(const record_view& raw, sink_row& row, topic_history& history) const;
   [[nodiscard]] result<bool> open_tombstone(sink_row& row, topic_history& history) const;
   [[nodiscard]] result<void> open_event(const typed_value& event, sink_row& row, topic_history& history) const;
   /// The content is the row before, or null.
   [[nodiscard]] result<void> make_deletion(sink_row& row) const;
-  void adapt(std::string_view topic, const record_view& raw, sink_row& row, topic_history& history);
-  void check_first_record(std::string_view topic, const typed_value& content, bool is_styled, topic_history& history);
+  void adapt(const record_view& raw, sink_row& row, topic_history& history);
 
   sink_declaration sink_;
   bool is_active_;

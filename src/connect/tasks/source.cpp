@@ -5,9 +5,10 @@
 #include <algorithm>
 
 #include "connect/converters/json_converter.hpp"
+#include "connect/tasks/captured_topic.hpp"
 #include "connect/tasks/topic_rules.hpp"
+#include "core/values/common_settings.hpp"
 #include "core/values/copy_marks.hpp"
-#include "core/values/opt_in_settings.hpp"
 
 namespace moldau::connect {
 namespace {
@@ -45,9 +46,15 @@ bool holds_truncation(const abi::record& made) {
          values::is_truncation(value::borrowed(made.key), content);
 }
 
+/// A compacted topic needs a key. These bytes are read as null.
+bytes_view truncation_key(const named_converter& keys) {
+  const auto* const json = dynamic_cast<const json_converter*>(keys.by.get());
+  return as_bytes(std::string_view(json != nullptr && json->has_schemas() ? R"({"schema":null,"payload":null})" : ""));
+}
+
 bool writes_readable_json(const named_converter& converter) {
   const auto* const json = dynamic_cast<const json_converter*>(converter.by.get());
-  return json != nullptr && json->writes_readable_values();
+  return json != nullptr && json->writes_typed_values();
 }
 
 }  // namespace
@@ -187,23 +194,22 @@ result<void> source_runner::open_producer() {
   options.when_full = client::when_full::fail;
   if (transactions_) transactions_->configure(options);
   MOLDAU_TRY_ASSIGN(producer_, client::producer::make(std::move(options)));
-  if (!transactions_) return {};
-  MOLDAU_TRY(transactions_->start(*producer_));
-  // The form depends on stored offsets, which can be read only after the predecessor is fenced.
-  env_.apply_edition_form(env_);
-  return {};
+  return transactions_ ? transactions_->start(*producer_) : result<void>();
 }
 
 result<void> source_runner::open() {
   MOLDAU_TRY(errors_.start());
   MOLDAU_TRY(open_producer());
+  // With transactions, the offsets can be read only after the producer has fenced its predecessor.
+  MOLDAU_TRY(apply_kept_settings(env_, status_, !stored_.all().empty()));
   MOLDAU_TRY_ASSIGN(chain_, transform_chain::make(*env_.known, env_.config));
   MOLDAU_TRY_ASSIGN(key_, make_converter(env_, "key.converter"));
   MOLDAU_TRY_ASSIGN(value_, make_converter(env_, "value.converter"));
   MOLDAU_TRY_ASSIGN(header_, make_converter(env_, "header.converter"));
   const settings with({}, env_.config);
-  describes_keys_ = with.flag(values::opt_in::type_headers) && writes_readable_json(key_);
-  describes_values_ = with.flag(values::opt_in::type_headers) && writes_readable_json(value_);
+  describes_keys_ = values::common::is_on(with, values::common::type_headers) && writes_readable_json(key_);
+  describes_values_ = values::common::is_on(with, values::common::type_headers) && writes_readable_json(value_);
+  has_iso_times_ = with.flag(values::common::iso_times);
   // Some sources have a dead-letter topic of their own. A record that Kafka refuses can't reach it, so it isn't
   // skipped.
   for (const config_key& key : env_.connector->definition()) {
@@ -428,12 +434,8 @@ result<void> source_runner::convert_and_send(const abi::record& one, const abi::
     topic_notes_.add_timestamp(topic, one.timestamp_ms);
   }
   if (one.partition >= 0) out.partition = partition_id(one.partition);
-  if (!topics_.contains(topic)) MOLDAU_TRY(prepare_topic(std::string(topic)));
-  // A compacted topic refuses a record without a key.
-  if (!out.key && holds_truncation(made) && topic_notes_.is_compacted(topic)) {
-    drop(made);
-    return {};
-  }
+  if (!topics_.contains(topic)) MOLDAU_TRY(prepare_topic(one, made));
+  if (!out.key && holds_truncation(made) && topic_notes_.is_compacted(topic)) out.key = truncation_key(key_);
   return hand_over(out, made);
 }
 
@@ -456,7 +458,7 @@ void source_runner::add_type_header(const abi::record& one) {
   const schema none;
   const bool has_content = describes_values_ && !value::borrowed(one.content).is_null();
   const std::string_view text = types_.describe(describes_keys_ ? schema::borrowed(one.key_type) : none,
-                                                has_content ? schema::borrowed(one.value_type) : none);
+                                                has_content ? schema::borrowed(one.value_type) : none, has_iso_times_);
   if (!text.empty()) headers_.push_back({type_header_name, as_bytes(text)});
 }
 
@@ -465,8 +467,8 @@ void source_runner::drop(const abi::record& made) {
     const std::string_view topic = detail::view(made.topic);
     status_.warn(
         fmt::format("truncation of {}", topic),
-        fmt::format("The table of {} was truncated, but its copies keep their earlier rows, because the topic is "
-                    "compacted or a transform has dropped that record. Delete them yourself",
+        fmt::format("The table of {} was truncated, but its copies keep their earlier rows, because a transform has "
+                    "dropped that record. Delete them yourself",
                     topic));
   }
   std::optional<record> kept;
@@ -474,10 +476,11 @@ void source_runner::drop(const abi::record& made) {
   sent_.add_dropped(value::borrowed(made.source_partition), value::borrowed(made.source_offset), std::move(kept));
 }
 
-result<void> source_runner::prepare_topic(const std::string& name) {
+result<void> source_runner::prepare_topic(const abi::record& one, const abi::record& made) {
+  const std::string name(detail::view(one.topic));
   if (env_.worker->flag("topic.creation.enable")) {
     MOLDAU_TRY_ASSIGN(const auto wanted, topic_to_make(env_.config, name));
-    if (wanted) {
+    if (!create_captured_topic(env_, status_, wanted.value_or(client::new_topic{.name = name}), one, made) && wanted) {
       if (const auto there = ensure_topic(env_, status_, *wanted); !there) {
         return fatal(fmt::format("topic {} can't be made: {}", name, there.error().message));
       }

@@ -112,7 +112,7 @@ class source_runner {
   /// Adds to `headers_`.
   void add_type_header(const abi::record& one);
   [[nodiscard]] result<void> hand_over(const client::outgoing_record& out, const abi::record& made);
-  [[nodiscard]] result<void> prepare_topic(const std::string& name);
+  [[nodiscard]] result<void> prepare_topic(const abi::record& one, const abi::record& made);
   void drop(const abi::record& made);
   void report_deliveries();
   /// Reports a stall when records are in flight and none has been acknowledged for a while.
@@ -147,6 +147,7 @@ class source_runner {
   /// Whether the keys and the values are plain JSON whose types go into a header.
   bool describes_keys_ = false;
   bool describes_values_ = false;
+  bool has_iso_times_ = false;
   type_header_writer types_;
   std::optional<client::producer> producer_;
   /// Before `task_`, whose threads may use it.

@@ -3,12 +3,11 @@
 #include <fmt/format.h>
 
 #include "core/values/backoff.hpp"
-#include "core/values/opt_in_settings.hpp"
+#include "core/values/common_settings.hpp"
 
 namespace moldau::connect {
 
 void task_status::set_paused(bool is_paused) {
-  if (!is_started_) set_note(note::edition, env_.edition_note);
   if (std::exchange(is_started_, true) && is_paused == is_paused_) return;
   is_paused_ = is_paused;
   publish();
@@ -64,7 +63,7 @@ result<void> task_status::retry_outage(const std::function<result<void>()>& atte
   for (int failures = 0;; ++failures) {
     const result<void> done = attempt();
     if (done && failures > 0) recovered(stall::start);
-    if (done || !values::opt_in::waits_out(settings({}, env_.config), done.error())) return done;
+    if (done || !values::common::waits_out(settings({}, env_.config), done.error())) return done;
     if (failures == 0) env_.say(severity::warning, "can't start yet: " + done.error().message);
     stalled(stall::start, done.error().message);
     if (!env_.wishes->wait_ms(values::backoff_ms(250, failures, 5'000))) return done;
@@ -87,6 +86,22 @@ void task_status::publish() {
   }
   env_.counts->stalled = reasons_.empty() ? 0 : 1;
   env_.tell(is_paused_ ? task_state::paused : task_state::running, std::move(trace));
+}
+
+result<void> apply_kept_settings(environment& env, task_status& status, bool has_offsets) {
+  const auto store = [&] {
+    return status.wait(has_offsets ? env.keep_former_settings() : env.drop_former_settings(), stall::brokers,
+                       "the worker's offset storage");
+  };
+  result<void> stored = store();
+  while (!stored && stored.error().retriable() && env.wishes->wait_ms(1'000)) stored = store();
+  MOLDAU_TRY(stored);
+  std::string added;
+  for (const auto& [name, text] : env.kept_settings()) {
+    if (env.config.emplace(name, text).second) added += fmt::format(" {}={}", name, text);
+  }
+  if (!added.empty()) env.say(severity::info, "keeps the defaults with which it began:" + added);
+  return {};
 }
 
 }  // namespace moldau::connect

@@ -18,7 +18,7 @@ namespace moldau::connect {
 enum class stall : unsigned char { start, plugin, conversion, dead_letters, brokers, flush, commit };
 
 /// The subjects of notes, which explain why no records flow although the task works. They raise no alarm.
-enum class note : unsigned char { plugin, topics, skipped, expired, bad_records, skip_count, rows, edition };
+enum class note : unsigned char { plugin, topics, skipped, expired, bad_records, skip_count };
 
 /// The keys of a plug-in's reports in `abi::host::stored_offset`; see connectors/common/task_note.hpp.
 inline constexpr std::string_view note_query = "moldau.note";
@@ -88,5 +88,9 @@ class task_status {
   std::map<note, std::string> notes_;
   std::map<std::string, std::string, std::less<>> warnings_;
 };
+
+/// Adds the connector's kept settings to `env.config`, where the user's own win. Call it before the task reads or
+/// writes a record. Blocks.
+[[nodiscard]] result<void> apply_kept_settings(environment& env, task_status& status, bool has_offsets);
 
 }  // namespace moldau::connect

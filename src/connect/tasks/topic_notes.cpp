@@ -17,7 +17,8 @@ constexpr std::chrono::seconds note_check_interval{5};
 /// Another task of the source may fill the topic. Each check makes a new connection.
 constexpr std::chrono::seconds empty_topic_interval{60};
 
-/// Whether any of the topics has ever had a record. A missing topic hasn't.
+}  // namespace
+
 result<bool> has_had_records(task_status& status, client::admin& admin, std::vector<std::string> topics) {
   if (topics.empty()) return false;
   MOLDAU_TRY_ASSIGN(const auto described,
@@ -37,8 +38,6 @@ result<bool> has_had_records(task_status& status, client::admin& admin, std::vec
   }
   return false;
 }
-
-}  // namespace
 
 void sink_topic_notes::start(client::admin& admin, std::vector<std::string> topics) {
   const auto described = status_.wait(admin.describe_topics(std::move(topics)), stall::brokers, "the brokers");

@@ -13,6 +13,9 @@
 /// Notes in a task's status about its topics. A failed request for them never fails the task.
 namespace moldau::connect {
 
+/// Whether any of the topics has ever had a record. A missing topic hasn't.
+[[nodiscard]] result<bool> has_had_records(task_status& status, client::admin& admin, std::vector<std::string> topics);
+
 /// Names a sink's topics that didn't exist at its start and may be misspelt, and the partitions whose records it skips.
 class sink_topic_notes {
  public:

@@ -23,19 +23,19 @@ result<bool> matches_any(const std::vector<std::string>& expressions, const std:
   return false;
 }
 
-result<void> create_if_missing(task_status& status, client::admin& admin, const client::new_topic& wanted) {
+result<bool> create_if_missing(task_status& status, client::admin& admin, const client::new_topic& wanted) {
   MOLDAU_TRY_ASSIGN(const auto described,
                     status.wait(admin.describe_topics({wanted.name}), stall::brokers, "the brokers"));
-  if (described.at(wanted.name)) return {};
+  if (described.at(wanted.name)) return false;
   MOLDAU_TRY_ASSIGN(const auto made, status.wait(admin.create_topics({wanted}), stall::brokers, "the brokers"));
   const auto& outcome = made.at(wanted.name);
-  if (outcome || outcome.error().code == errc::topic_already_exists) return {};
+  if (outcome || outcome.error().code == errc::topic_already_exists) return outcome.has_value();
   return std::unexpected(outcome.error());
 }
 
 }  // namespace
 
-result<void> ensure_topic(const environment& env, task_status& status, const client::new_topic& wanted) {
+result<bool> ensure_topic(const environment& env, task_status& status, const client::new_topic& wanted) {
   MOLDAU_TRY_ASSIGN(auto options, env.worker->admin_options(env.id.connector, env.config));
   MOLDAU_TRY_ASSIGN(client::admin admin, client::admin::make(std::move(options)));
   while (true) {

@@ -18,8 +18,9 @@ namespace moldau::connect {
 [[nodiscard]] result<std::optional<client::new_topic>> topic_to_make(const properties& connector,
                                                                      const std::string& name);
 
-/// Creates the topic unless it exists: an existing topic needs no right to create topics. Blocks the task's thread.
-[[nodiscard]] result<void> ensure_topic(const environment& env, task_status& status, const client::new_topic& wanted);
+/// Creates the topic unless it exists: an existing topic needs no right to create topics. Returns whether it
+/// has created the topic. Blocks the task's thread.
+[[nodiscard]] result<bool> ensure_topic(const environment& env, task_status& status, const client::new_topic& wanted);
 
 /// The names that a pattern in Java's syntax matches completely. Errors: `errc::invalid_argument`.
 [[nodiscard]] result<std::vector<std::string>> matching_topics(std::string_view pattern,

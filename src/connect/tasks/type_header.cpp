@@ -38,7 +38,25 @@ std::string describe_text_type(const schema& type) {
   return in_postgres && *in_postgres != name ? fmt::format("{}:{}", name, *in_postgres) : std::string(name);
 }
 
-/// JSON has a time as text, so its unit in the source doesn't matter.
+/// For a time that JSON has as a count of units.
+std::string describe_counted_time(const schema& type, values::logical_type logical) {
+  const std::string_view unit = logical.fraction_digits == 9 ? "ns" : logical.fraction_digits == 6 ? "us" : "ms";
+  switch (logical.kind) {
+    case values::logical_kind::date:
+      return "date";
+    case values::logical_kind::time:
+      return fmt::format("time({})", unit);
+    case values::logical_kind::duration:
+      return fmt::format("duration({})", unit);
+    case values::logical_kind::local_timestamp:
+      return fmt::format("timestamp({})", unit);
+    default:
+      if (type.name() == timestamp_name && !type.parameter(values::utc_parameter)) return "timestamp_ms";
+      return fmt::format("timestamptz({})", unit);
+  }
+}
+
+/// For a time that JSON has as text, so that its unit in the source doesn't matter.
 std::string_view describe_time_type(const schema& type, values::logical_type logical) {
   const bool has_nanoseconds = logical.fraction_digits == 9 && type.type() != schema_type::string;
   switch (logical.kind) {
@@ -55,23 +73,26 @@ std::string_view describe_time_type(const schema& type, values::logical_type log
   }
 }
 
-value describe_source_type(const schema& type) {
+value describe_source_type(const schema& type, bool has_iso_times) {
   if (!type) return {};
   const values::logical_type logical = values::logical_type_of(type);
   if (logical.kind == values::logical_kind::decimal) return describe_decimal_type(type);
   if (logical.kind >= values::logical_kind::date && logical.kind <= values::logical_kind::duration) {
+    if (!has_iso_times && type.type() != schema_type::string) return describe_counted_time(type, logical);
     return describe_time_type(type, logical);
   }
   if (type.type() == schema_type::string) return describe_text_type(type);
   if (type.type() < schema_type::array) return records::find_json_type_name(schema::of(type.type()));
-  if (type.type() == schema_type::array) return value::array({describe_source_type(type.items())});
+  if (type.type() == schema_type::array) return value::array({describe_source_type(type.items(), has_iso_times)});
   if (type.type() == schema_type::map) {
-    return value::array({describe_source_type(type.keys()), describe_source_type(type.items())});
+    return value::array(
+        {describe_source_type(type.keys(), has_iso_times), describe_source_type(type.items(), has_iso_times)});
   }
   std::vector<value::entry> fields;
   for (std::size_t i = 0; i < type.field_count(); ++i) {
     const bool repeats_after = type.name().ends_with(envelope_suffix) && type.field_name(i) == "before";
-    fields.emplace_back(type.field_name(i), repeats_after ? value() : describe_source_type(type.field_type(i)));
+    fields.emplace_back(type.field_name(i),
+                        repeats_after ? value() : describe_source_type(type.field_type(i), has_iso_times));
   }
   return value::map(fields);
 }
@@ -101,15 +122,16 @@ void apply_header_type(const schema& type, typed_value& json) {
 
 }  // namespace
 
-std::string_view type_header_writer::describe(const schema& key, const schema& content) {
+std::string_view type_header_writer::describe(const schema& key, const schema& content, bool has_iso_times) {
   if (const auto found = known_.find({key.raw(), content.raw()}); found != known_.end()) return found->second.text;
   const auto is_structure = [](const schema& type) { return type && type.type() == schema_type::structure; };
   std::vector<value::entry> parts;
   if (is_structure(content) && !content.name().empty()) parts.emplace_back("name", content.name());
   if (is_structure(content) && content.parameter(values::inferred_schema_parameter))
     parts.emplace_back("inferred", true);
-  if (is_structure(key)) parts.emplace_back("key", describe_source_type(key));
-  if (is_structure(content)) parts.emplace_back("value", describe_source_type(content));
+  if (is_structure(key) && !key.name().empty()) parts.emplace_back("key_name", key.name());
+  if (is_structure(key)) parts.emplace_back("key", describe_source_type(key, has_iso_times));
+  if (is_structure(content)) parts.emplace_back("value", describe_source_type(content, has_iso_times));
   if (known_.size() >= known_type_headers_max) known_.clear();
   described_pair& made = known_[{key.raw(), content.raw()}];
   made = {key, content, parts.empty() ? std::string() : values::to_json(value::map(parts))};
@@ -122,7 +144,8 @@ void type_header_reader::apply(std::string_view header, typed_value& key, typed_
     if (known_.size() >= known_type_headers_max) known_.clear();
     const value described = values::parse_json(header).value_or(value());
     // A tombstone's header has no name, and its key must equal that of the deletion before it.
-    type_pair types{.key = parse_value_type(described["key"], "moldau.Key"),
+    const value& key_name = described["key_name"];
+    type_pair types{.key = parse_value_type(described["key"], key_name.is_null() ? "moldau.Key" : key_name.text()),
                     .content = parse_value_type(described["value"], described["name"].text())};
     if (types.content && described["inferred"] == value(true)) {
       types.content = types.content.parameter(values::inferred_schema_parameter, "true");

@@ -18,7 +18,7 @@ inline constexpr std::string_view type_header_name = "moldau.types";
 class type_header_writer {
  public:
   /// Either schema may be none. Empty if neither is a structure. The text lives until the next call.
-  [[nodiscard]] std::string_view describe(const schema& key, const schema& content);
+  [[nodiscard]] std::string_view describe(const schema& key, const schema& content, bool has_iso_times);
 
  private:
   struct described_pair {

@@ -21,10 +21,11 @@ class AutoConverter : public ::testing::Test {
   std::optional<auto_converter> by_;
 };
 
-TEST_F(AutoConverter, ReadsAllThatTheDefaultJsonConverterReadsInTheSameWay) {
-  configure({{"replace.null.with.default", "true"}}, false);
+TEST_F(AutoConverter, ReadsAllThatJsonConverterReadsInTheSameWay) {
+  const properties replacing = {{"replace.null.with.default", "true"}};
+  configure(replacing, false);
   json_converter json;
-  ASSERT_TRUE(json.configure(settings(json_converter::definition(), {}), false));
+  ASSERT_TRUE(json.configure(settings(json_converter::definition(), replacing), false));
   for (const std::string_view text :
        {R"({"schema":{"type":"int8","optional":true,"default":7},"payload":null})",
         R"({"schema":{"type":"int8","default":7},"payload":null})", R"( {"payload":{"a":1.50},"schema":null})", ""}) {
@@ -42,11 +43,20 @@ TEST_F(AutoConverter, KeepsOneFormForEachTopic) {
   EXPECT_EQ(read("typed", envelope), "7");
   EXPECT_THAT(read("plain", envelope), ::testing::HasSubstr("earlier values had the form json"));
   EXPECT_THAT(read("typed", "{}"), ::testing::HasSubstr("earlier values had the form envelope"));
-  by_->allow_mixed_forms();
+  by_->expect_bad_records();
   EXPECT_EQ(read("plain", envelope), "7");
 }
 
-TEST_F(AutoConverter, TakesTextForAKeyButNotForAValue) {
+TEST_F(AutoConverter, TakesATopicOfLinesForTextUnlessBadRecordsAreSkipped) {
+  EXPECT_EQ(read("log", "a line"), R"("a line")");
+  EXPECT_EQ(read("log", "12"), R"("12")");
+  EXPECT_EQ(read("json", "{}"), "{}");
+  EXPECT_THAT(read("json", "damaged"), ::testing::StartsWith("the value isn't JSON"));
+  by_->expect_bad_records();
+  EXPECT_THAT(read("skipping", "damaged"), ::testing::StartsWith("the value isn't JSON"));
+}
+
+TEST_F(AutoConverter, TakesTextForAKeyButNotDamagedJsonForAValue) {
   EXPECT_THAT(read("t", R"({"cut":)"), ::testing::StartsWith("the value isn't JSON"));
   configure({}, true);
   EXPECT_EQ(read("t", "12"), R"("12")");

@@ -45,6 +45,7 @@ class SinkRows : public ::testing::Test {
 
   void start(const sink_declaration& sink, std::optional<bool> wanted, properties given = {}) {
     history_ = {};
+    if (wanted != true) given.insert({{"moldau.rows", "false"}, {"moldau.typed.values", "false"}});
     rows_.emplace(sink, settings({}, std::move(given)), wanted);
   }
   static value event(const char* operation) {
@@ -74,14 +75,13 @@ class SinkRows : public ::testing::Test {
   std::string whole_ = R"({"id":7} )" + values::to_json(event("c"));
 };
 
-TEST_F(SinkRows, JsonStaysAsItIsAndGetsAdviceUnlessTheUserHasChosen) {
+TEST_F(SinkRows, JsonStaysAsItIsWithoutRows) {
   start(http, std::nullopt);
   EXPECT_EQ(pass(event("c")), whole_);
   EXPECT_EQ(pass(value()), R"({"id":7} null)");
-  EXPECT_THAT(history_.advice, ::testing::HasSubstr("value.converter.rows=true"));
+
   start(http, false);
   EXPECT_EQ(pass(event("c"), avro), whole_);
-  EXPECT_EQ(history_.advice, "");
 }
 
 TEST_F(SinkRows, ATransformOfValuesOrASinkThatAppliesEventsGetsThemWhole) {
@@ -111,7 +111,7 @@ TEST_F(SinkRows, ALakeGetsOnlyTheDeclaredTypesOfADocument) {
                               .field("price", schema::decimal(0));
   const value unwrapped = value::structure(inferred, {5, std::int64_t{3}, value::decimal(as_bytes("\7"), 0)});
   const value text(R"({"_id":1,"score":5,"visits":{"$numberLong":"3"},"price":{"$numberDecimal":"7"}})");
-  start({.rows = row_need::preferred, .needs_decimal_scale = true}, true, {{"moldau.typed.values", "true"}});
+  start({.rows = row_need::preferred, .needs_decimal_scale = true}, true);
   for (const value& document : {unwrapped, text}) {
     pass(document);
     EXPECT_EQ(last_.kind(), value_kind::map);
@@ -123,7 +123,7 @@ TEST_F(SinkRows, ALakeGetsOnlyTheDeclaredTypesOfADocument) {
          .style = value_style::parquet,
          .deletions = deletion_form::marked_row,
          .needs_decimal_scale = true},
-        true, {{"moldau.typed.values", "true"}});
+        true);
   pass(unwrapped);
   EXPECT_EQ(pass(value()), R"({"id":7} {"id":7,"__deleted":true})");
   EXPECT_EQ(last_.kind(), value_kind::map);
@@ -161,7 +161,7 @@ TEST_F(SinkRows, ADocumentsIdIsItsKeyAndKeepsItsTypeInMongoDb) {
 TEST_F(SinkRows, ASinkThatDeclaresNothingGetsWholeRecordsUnlessTheUserAsks) {
   start({}, std::nullopt);
   EXPECT_EQ(pass(event("c"), avro), whole_);
-  EXPECT_EQ(history_.advice, "");
+
   start({}, true);
   EXPECT_EQ(pass(event("c")), R"({"id":7} {"day":1})");
 }
@@ -170,13 +170,13 @@ TEST_F(SinkRows, TypedValuesKeepTheDatesAndDecimalsOfADocument) {
   const value document(R"({"_id":1,"at":[{"$date":{"$numberLong":"1000"}}],"sum":{"$numberDecimal":"2.50"},)"
                        R"("note":"1970-01-01T00:00:01Z"})");
   key_ = R"({"_id": 1})";
-  start(sql, true, {{"moldau.typed.values", "true"}});
+  start(sql, true);
   EXPECT_EQ(pass(document),
             R"({"_id":1} {"_id":1,"at":["1970-01-01T00:00:01Z"],"sum":2.50,"note":"1970-01-01T00:00:01Z"})");
   EXPECT_EQ(values::count_marked_time(last_["at"].items()[0], 3), 1000);
   EXPECT_EQ(values::marked_kind(last_["note"]), values::logical_kind::none);
   EXPECT_EQ(last_["sum"].kind(), value_kind::decimal);
-  start(sql, true);
+  start(sql, true, {{"moldau.typed.values", "false"}});
   pass(document);
   EXPECT_EQ(values::marked_kind(last_["at"].items()[0]), values::logical_kind::none);
 }

@@ -75,7 +75,7 @@ TEST(StockTransforms, ChangeMapsWithoutSchemas) {
   const value map = value::map({{"a", 1}, {"b", value::map({{"c", "x"}})}});
   EXPECT_EQ(shown(transformed("Flatten$Value", {}, plain(map))), "{a=1, b.c=x}");
   EXPECT_EQ(shown(transformed("Cast$Value", {{"spec", "a:string,d:int32"}}, plain(map))), "{a=1, b={c=x}, d=null}");
-  EXPECT_EQ(shown(transformed("HoistField$Value", {{"field", "f"}}, plain({}))), "{f=null}");
+  EXPECT_EQ(shown(transformed("HoistField$Value", {{"field", "f"}}, plain(1))), "{f=1}");
   EXPECT_EQ(shown(transformed("Cast$Value", {{"spec", "int32"}}, plain("1.5"))), "error: '1.5' isn't a whole number");
 }
 
@@ -97,7 +97,7 @@ TEST(StockTransforms, ConvertTimes) {
   EXPECT_EQ(shown(transformed("TimestampConverter$Value", to_text, plain(std::int64_t{1'577'836'800'123}))),
             "2020-01-01T00:00:00.123+0000");
   const properties to_unix = {{"target.type", "unix"}, {"format", "dd.MM.yyyy"}, {"unix.precision", "seconds"}};
-  EXPECT_EQ(shown(transformed("TimestampConverter$Value", to_unix, plain("31.04.2020"))), "1588291200");
+  EXPECT_EQ(shown(transformed("TimestampConverter$Value", to_unix, plain("01.05.2020"))), "1588291200");
   EXPECT_EQ(date_format::compile("yyyyMMdd HH:mm X")->parse("20200101 01:00 +01:00", 0).value(), 1'577'836'800'000);
 }
 
@@ -116,7 +116,8 @@ TEST(StockTransforms, RefuseRecordsThatWouldLoseAValue) {
   const auto cast_to = [](const char* type, const value& from) {
     return transformed("Cast$Value", {{"spec", type}}, plain(from));
   };
-  EXPECT_EQ(shown(cast_to("int64", parse_decimal("9007199254740993.9").value())), "9007199254740993");
+  EXPECT_EQ(shown(cast_to("int64", parse_decimal("9007199254740993.0").value())), "9007199254740993");
+  EXPECT_FALSE(cast_to("int64", parse_decimal("1.9").value()));
   EXPECT_EQ(shown(cast_to("int8", 300)), "error: Value (300) was out of range for int8");
   EXPECT_FALSE(cast_to("int32", "3000000000"));
   EXPECT_FALSE(cast_to("int64", 1e19));
@@ -177,9 +178,11 @@ struct warning_lines final : base::log_sink {
   std::vector<std::string> lines;
 };
 
-/// The warnings of a chain of one transform, after it has changed the value twice.
+/// The warnings of a chain of one transform without typed values, after it has changed the value twice.
 std::string warnings_of(const std::string& type, const properties& with, const value& given) {
-  properties config = {{"transforms", "a"}, {"transforms.a.type", "org.apache.kafka.connect.transforms." + type}};
+  properties config = {{"transforms", "a"},
+                       {"transforms.a.type", "org.apache.kafka.connect.transforms." + type},
+                       {"moldau.typed.values", "false"}};
   for (const auto& [name, text] : with) config["transforms.a." + name] = text;
   auto chain = transform_chain::make(stock(), config).value();
   warning_lines log;
@@ -234,12 +237,10 @@ TEST(TransformChain, WarnsOnceOfATimeThatIsReadLeniently) {
   }
 }
 
-/// The readable JSON that one transform makes with the edition's settings, or its error.
-std::string with_edition(const std::string& type, const properties& with, const value& given) {
+/// The readable JSON that one transform makes, or its error.
+std::string apply_in_chain(const std::string& type, const properties& with, const value& given) {
   properties config = {{"transforms", "a"},
-                       {"transforms.a.type", "org.apache.kafka.connect.transforms." + type + "$Value"},
-                       {"moldau.typed.values", "true"},
-                       {"moldau.strict.masks", "true"}};
+                       {"transforms.a.type", "org.apache.kafka.connect.transforms." + type + "$Value"}};
   for (const auto& [name, text] : with) config["transforms.a." + name] = text;
   auto chain = transform_chain::make(stock(), config);
   if (!chain) return "error: " + chain.error().message;
@@ -263,7 +264,7 @@ void expect_field(const std::string& got, const std::string& expected) {
       << got << " instead of " << expected;
 }
 
-TEST(TransformsOfTheEdition, CastGivesTheRightValueOrRefusesTheRecord) {
+TEST(TypedTransforms, CastGivesTheRightValueOrRefusesTheRecord) {
   const std::tuple<value, std::string, std::string> cases[] = {{"Y", "boolean", "true"},
                                                                {"n", "boolean", "false"},
                                                                {"1", "boolean", "true"},
@@ -276,11 +277,11 @@ TEST(TransformsOfTheEdition, CastGivesTheRightValueOrRefusesTheRecord) {
                                                                {"19.99", "float64", "19.99"},
                                                                {"9007199254740993", "float64", "would change"}};
   for (const auto& [given, type, expected] : cases) {
-    expect_field(with_edition("Cast", {{"spec", "v:" + type}}, value::map({{"v", given}})), expected);
+    expect_field(apply_in_chain("Cast", {{"spec", "v:" + type}}, value::map({{"v", given}})), expected);
   }
 }
 
-TEST(TransformsOfTheEdition, TimestampConverterKeepsFractionsAndRefusesImpossibleTimes) {
+TEST(TypedTransforms, TimestampConverterKeepsFractionsAndRefusesImpossibleTimes) {
   const std::tuple<std::string, std::string, std::string, std::string> cases[] = {
       {"2024-05-01 10:00:00.123456", "yyyy-MM-dd HH:mm:ss.SSSSSS", "Timestamp", R"("2024-05-01T10:00:00.123456")"},
       {"1969-05-01 10:00:00.5", "yyyy-MM-dd HH:mm:ss.SSSSSS", "Timestamp", R"("1969-05-01T10:00:00.500")"},
@@ -296,27 +297,27 @@ TEST(TransformsOfTheEdition, TimestampConverterKeepsFractionsAndRefusesImpossibl
   const schema row = schema::structure().field("v", schema::string());
   for (const auto& [given, format, target, expected] : cases) {
     const properties with = {{"field", "v"}, {"target.type", target}, {"format", format}};
-    expect_field(with_edition("TimestampConverter", with, value::map({{"v", given}})), expected);
-    expect_field(with_edition("TimestampConverter", with, value::structure(row, {given})), expected);
+    expect_field(apply_in_chain("TimestampConverter", with, value::map({{"v", given}})), expected);
+    expect_field(apply_in_chain("TimestampConverter", with, value::structure(row, {given})), expected);
   }
   const schema captured = schema::structure().field("v", schema::int64().named("io.debezium.time.MicroTimestamp"));
-  expect_field(with_edition("TimestampConverter", {{"field", "v"}, {"target.type", "Timestamp"}},
-                            value::structure(captured, {std::int64_t{1'000'001}})),
+  expect_field(apply_in_chain("TimestampConverter", {{"field", "v"}, {"target.type", "Timestamp"}},
+                              value::structure(captured, {std::int64_t{1'000'001}})),
                R"("1970-01-01T00:00:01.000001")");
 }
 
-TEST(TransformsOfTheEdition, MasksReachNestedFields) {
+TEST(TypedTransforms, MasksReachNestedFields) {
   const value document = values::parse_json(R"({"c":{"ssn":"S","n":1},"l":[{"ssn":"S"},{}]})").value();
-  EXPECT_EQ(with_edition("MaskField", {{"fields", "c.ssn,l.ssn,absent"}}, document),
+  EXPECT_EQ(apply_in_chain("MaskField", {{"fields", "c.ssn,l.ssn,absent"}}, document),
             R"({"c":{"ssn":"","n":1},"l":[{"ssn":""},{}]})");
-  EXPECT_EQ(with_edition("ReplaceField", {{"exclude", "c.ssn,l.ssn"}}, document), R"({"c":{"n":1},"l":[{},{}]})");
-  EXPECT_EQ(with_edition("MaskField", {{"fields", "customer.name"}}, ordered().value),
+  EXPECT_EQ(apply_in_chain("ReplaceField", {{"exclude", "c.ssn,l.ssn"}}, document), R"({"c":{"n":1},"l":[{},{}]})");
+  EXPECT_EQ(apply_in_chain("MaskField", {{"fields", "customer.name"}}, ordered().value),
             R"({"id":300,"note":"n","customer":{"name":""}})");
-  EXPECT_EQ(with_edition("ReplaceField", {{"exclude", "customer.name"}}, ordered().value),
+  EXPECT_EQ(apply_in_chain("ReplaceField", {{"exclude", "customer.name"}}, ordered().value),
             R"({"id":300,"note":"n","customer":{}})");
 }
 
-TEST(TransformsOfTheEdition, AMaskThatMissesAFieldOfTheRecordFailsTheTask) {
+TEST(TypedTransforms, AMaskThatMissesAFieldOfTheRecordFailsTheTask) {
   const std::tuple<std::string, std::string, std::string> cases[] = {
       {R"({"Email":"S"})", "email", "have Email"},
       {R"({"c":{"ssn":"S"}})", "ssn", "have c.ssn"},
@@ -327,8 +328,8 @@ TEST(TransformsOfTheEdition, AMaskThatMissesAFieldOfTheRecordFailsTheTask) {
       {R"({"op":"c","source":{"connector":"mongodb"},"after":"{\"ssn\":1}"})", "ssn",
        "ExtractNewDocumentState before"}};
   for (const auto& [given, name, expected] : cases) {
-    expect_field(with_edition("MaskField", {{"fields", name}}, values::parse_json(given).value()), expected);
-    expect_field(with_edition("ReplaceField", {{"exclude", name}}, values::parse_json(given).value()), expected);
+    expect_field(apply_in_chain("MaskField", {{"fields", name}}, values::parse_json(given).value()), expected);
+    expect_field(apply_in_chain("ReplaceField", {{"exclude", name}}, values::parse_json(given).value()), expected);
   }
 }
 

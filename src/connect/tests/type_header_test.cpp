@@ -28,7 +28,7 @@ typed_value read_with_header(std::string_view header, std::string_view json) {
 }
 
 TEST(TypeHeader, GivesPlainJsonTheTypesOfItsSource) {
-  const std::string header(type_header_writer().describe({}, price_row()));
+  const std::string header(type_header_writer().describe({}, price_row(), true));
   EXPECT_EQ(header,
             R"json({"name":"shop.prices.Value","value":{"day":"date","sum":"decimal(9,2)","span":"time"}})json");
   const typed_value row = read_with_header(header, R"({"day":"1970-01-03","sum":2.5,"span":"-100:00:00.000001"})");
@@ -37,8 +37,17 @@ TEST(TypeHeader, GivesPlainJsonTheTypesOfItsSource) {
   EXPECT_EQ(row.value["span"], value(std::int64_t{-360'000'000'001}));
 }
 
+TEST(TypeHeader, NamesTheUnitOfATimeThatIsANumber) {
+  const std::string header(type_header_writer().describe({}, price_row(), false));
+  EXPECT_TRUE(header.contains(R"json("span":"time(us)")json")) << header;
+  const typed_value row = read_with_header(header, R"({"day":2,"sum":2.5,"span":1})");
+  EXPECT_EQ(row.value["day"], value::date(2));
+  EXPECT_EQ(row.schema.field_type(2).name(), "io.debezium.time.MicroTime");
+  EXPECT_EQ(row.value["span"], value(std::int64_t{1}));
+}
+
 TEST(TypeHeader, LeavesARecordThatAnotherProgramHasChanged) {
-  const std::string header(type_header_writer().describe({}, price_row()));
+  const std::string header(type_header_writer().describe({}, price_row(), true));
   for (const std::string_view json :
        {R"({"day":"today","sum":2.5,"span":null})", R"({"day":null,"sum":2.555,"span":null})",
         R"({"day":null,"sum":1,"span":null,"more":1})", R"({"day":null,"total":1,"span":null})"}) {
@@ -54,8 +63,8 @@ TEST(TypeHeader, GivesATombstoneTheKeyOfItsRow) {
   const auto read_key = [&](const schema& content_type) {
     typed_value key{.value = value::map({{"id", std::int64_t{1}}})};
     typed_value content;
-    reader.apply(type_header_writer().describe(schema::structure().field("id", schema::int32()), content_type), key,
-                 content);
+    reader.apply(type_header_writer().describe(schema::structure().field("id", schema::int32()), content_type, false),
+                 key, content);
     return key.value;
   };
   EXPECT_EQ(read_key({})["id"], value(1));

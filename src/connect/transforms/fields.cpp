@@ -7,12 +7,12 @@
 
 #include "connect/transforms/nested_fields.hpp"
 #include "connect/transforms/unavailable.hpp"
+#include "core/values/common_settings.hpp"
 #include "core/values/copy_marks.hpp"
 #include "core/values/field_path.hpp"
 #include "core/values/logical_types.hpp"
 #include "core/values/marked_times.hpp"
 #include "core/values/numbers.hpp"
-#include "core/values/opt_in_settings.hpp"
 #include "moldau/connect/decimal.hpp"
 
 namespace moldau::connect {
@@ -86,7 +86,7 @@ result<void> replace_field::configure(const settings& with) {
     renames_[one.substr(0, colon)] = one.substr(colon + 1);
   }
   for (const std::string& name : excluded_) {
-    if (name.contains('.') && with.flag(values::opt_in::strict_masks)) nested_.try_emplace(name);
+    if (name.contains('.')) nested_.try_emplace(name);
   }
   replaces_null_ = with.flag("replace.null.with.default");
   return {};
@@ -175,7 +175,7 @@ result<void> insert_field::configure(const settings& with) {
   add(with, "static.field", schema::string(),
       [text = value(with.text("static.value"))](const record&) { return text; });
   if (added_.empty()) return fail(errc::invalid_argument, "No field insertion configured");
-  keeps_types_ = with.flag(values::opt_in::typed_values);
+  keeps_types_ = values::common::is_on(with, values::common::typed_values);
   replaces_null_ = with.flag("replace.null.with.default");
   return {};
 }
@@ -270,7 +270,7 @@ config_definition flatten::definition() {
 }
 result<void> flatten::configure(const settings& with) {
   delimiter_ = with.text("delimiter");
-  keeps_maps_ = with.flag(values::opt_in::typed_values);
+  keeps_maps_ = values::common::is_on(with, values::common::typed_values);
   replaces_null_ = with.flag("replace.null.with.default");
   return {};
 }
@@ -349,8 +349,7 @@ config_definition mask_field::definition() {
 result<void> mask_field::configure(const settings& with) {
   for (std::string& one : with.list("fields")) fields_.insert(std::move(one));
   replacement_ = with.text("replacement");
-  follows_paths_ = with.flag(values::opt_in::strict_masks);
-  drops_text_types_ = with.flag(values::opt_in::typed_values);
+
   replaces_null_ = with.flag("replace.null.with.default");
   return {};
 }
@@ -416,21 +415,8 @@ result<value> mask_field::mask_paths(value whole) const {
 }
 result<typed_value> mask_field::change(typed_value part, record&) {
   MOLDAU_TRY(need_fields(part));
-  if (follows_paths_) {
-    MOLDAU_TRY_ASSIGN(part.value, mask_paths(part.value));
-    if (!part.schema) return part;
-  }
-  if (!part.schema) {
-    std::vector<value::entry> entries = entries_of(part.value);
-    for (const std::string& name : fields_) {
-      value content = part.value[name];
-      if (!content.is_null()) {
-        MOLDAU_TRY_ASSIGN(content, name_masked_field(masked(content), name));
-      }
-      put_entry(entries, name, std::move(content));
-    }
-    return typed_value{{}, value::map(entries)};
-  }
+  MOLDAU_TRY_ASSIGN(part.value, mask_paths(part.value));
+  if (!part.schema) return part;
   std::vector<value> fields;
   for (std::size_t i = 0; i < part.schema.field_count(); ++i) {
     value content = field_value(part.value, i, replaces_null_);
@@ -449,9 +435,8 @@ result<typed_value> mask_field::change(typed_value part, record&) {
     }
     return parts;
   };
-  if (drops_text_types_) {
-    MOLDAU_TRY_ASSIGN(part.schema, schemas_.get(part.schema, make_schema));
-  }
+  // A masked text is no longer a UUID, an address or JSON, so its schema must not say so.
+  MOLDAU_TRY_ASSIGN(part.schema, schemas_.get(part.schema, make_schema));
   return typed_value{part.schema, value::structure(part.schema, fields)};
 }
 

@@ -123,10 +123,6 @@ class mask_field : public part_transform, public field_protection {
   std::set<std::string, std::less<>> fields_;
   std::string replacement_;
   bool replaces_null_ = true;
-  /// A masked text is no longer a UUID, an address or JSON, so its schema must not say so.
-  bool drops_text_types_ = false;
-  /// Dots lead into nested fields, and a map doesn't gain the fields that it lacks.
-  bool follows_paths_ = false;
   schema_memory schemas_;
 };
 

@@ -122,7 +122,7 @@ inline void put_entry(std::vector<value::entry>& entries, std::string_view name,
 [[nodiscard]] inline config_key replace_null_key() {
   return {.name = "replace.null.with.default",
           .type = config_type::boolean,
-          .default_value = "true",
+          .default_value = "false",
           .doc = "Whether null fields that have a default become that."};
 }
 

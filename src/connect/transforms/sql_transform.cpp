@@ -5,8 +5,8 @@
 #include <utility>
 
 #include "connect/transforms/unavailable.hpp"
+#include "core/values/common_settings.hpp"
 #include "core/values/json.hpp"
-#include "core/values/opt_in_settings.hpp"
 #include "sql/query/inference.hpp"
 
 namespace moldau::connect {
@@ -90,7 +90,7 @@ config_definition sql_transform::definition() {
 result<void> sql_transform::configure(const settings& with) {
   MOLDAU_TRY_ASSIGN(auto query,
                     sql::record_query::make(std::string(with.text("query")), !with.flag("allow.missing.fields")));
-  builder_.emplace(query_.emplace(std::move(query)), with.flag(values::opt_in::typed_values));
+  builder_.emplace(query_.emplace(std::move(query)), values::common::is_on(with, values::common::typed_values));
   placeholder_ = read_placeholder(with);
   return {};
 }

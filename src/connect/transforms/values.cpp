@@ -12,10 +12,10 @@
 #include "connect/data/date_format.hpp"
 #include "connect/data/guess.hpp"
 #include "core/values/calendar.hpp"
+#include "core/values/common_settings.hpp"
 #include "core/values/inferred_types.hpp"
 #include "core/values/marked_times.hpp"
 #include "core/values/numbers.hpp"
-#include "core/values/opt_in_settings.hpp"
 #include "core/values/quick_typed_json.hpp"
 #include "core/values/unlikely_times.hpp"
 #include "moldau/connect/decimal.hpp"
@@ -158,7 +158,7 @@ result<void> cast::configure(const settings& with) {
     }
   }
   if (!whole_ && fields_.empty()) return fail(errc::invalid_argument, "spec: it names no type");
-  keeps_types_ = with.flag(values::opt_in::typed_values);
+  keeps_types_ = values::common::is_on(with, values::common::typed_values);
   replaces_null_ = with.flag("replace.null.with.default");
   return {};
 }
@@ -252,7 +252,7 @@ result<void> timestamp_converter::configure(const settings& with) {
                 "TimestampConverter requires format option to be specified when using string "
                 "timestamps");
   }
-  keeps_types_ = with.flag(values::opt_in::typed_values);
+  keeps_types_ = values::common::is_on(with, values::common::typed_values);
   const std::string_view mistake = format_.pattern_surprise(keeps_types_);
   if (keeps_types_ && !mistake.empty()) return fail(errc::invalid_argument, std::string(mistake));
   warn_once(field_, mistake);

@@ -51,6 +51,23 @@ const std::vector<std::pair<std::string_view, connect::schema>>& named_types() {
   return all;
 }
 
+/// A time that is written as a count of units, such as "timestamp(ms)". None for other names.
+connect::schema parse_counted_time(std::string_view name) {
+  using type = connect::schema;
+  const auto debezium = [](const type& base, const std::string& own) { return base.named("io.debezium.time." + own); };
+  if (name == "time(ms)") return debezium(type::int32(), "Time");
+  if (name == "timestamptz(ms)") return type::timestamp().parameter(values::utc_parameter, "true");
+  const std::string_view kind = name.substr(0, name.find('('));
+  const std::string_view unit = name.substr(kind.size());
+  if (unit != "(ms)" && unit != "(us)" && unit != "(ns)") return {};
+  const std::string prefix = unit == "(ms)" ? "" : unit == "(us)" ? "Micro" : "Nano";
+  if (kind == "time") return debezium(type::int64(), prefix + "Time");
+  if (kind == "duration") return debezium(type::int64(), prefix + "Duration");
+  const type local = debezium(type::int64(), prefix + "Timestamp");
+  if (kind == "timestamptz") return local.parameter(values::utc_parameter, "true");
+  return kind == "timestamp" ? local : type();
+}
+
 /// None for an unknown type.
 connect::schema parse_named_type(std::string_view name) {
   if (const std::size_t colon = name.find(':'); colon != std::string_view::npos) {
@@ -60,6 +77,7 @@ connect::schema parse_named_type(std::string_view name) {
   for (const auto& [known, type] : named_types()) {
     if (known == name) return type.optional();
   }
+  if (const connect::schema time = parse_counted_time(name)) return time.optional();
   if (!name.starts_with("decimal(") || !name.ends_with(')')) return {};
   const auto numbers = connect::detail::split(name.substr(8, name.size() - 9));
   const auto scale = numbers.size() == 2 ? connect::detail::parse<std::uint8_t>(numbers[1]) : std::nullopt;
@@ -105,7 +123,15 @@ std::optional<value> convert_integer(const value& json) {
   return value(static_cast<Integer>(json.integer()));
 }
 
+std::optional<value> convert_counted_time(const connect::schema& type, const value& json) {
+  if (type.name() == connect::timestamp_name) return value::timestamp(json.integer());
+  if (type.type() != schema_type::int32) return type.type() == schema_type::int64 ? std::optional(json) : std::nullopt;
+  const std::optional<value> count = convert_integer<std::int32_t>(json);
+  return count && type.name() == connect::date_name ? value::date(static_cast<std::int32_t>(json.integer())) : count;
+}
+
 std::optional<value> convert_time(const connect::schema& type, const value& json) {
+  if (json.kind() == value_kind::int64) return convert_counted_time(type, json);
   if (json.kind() != value_kind::string) return std::nullopt;
   const values::logical_type logical = values::logical_type_of(type);
   const bool is_clock = logical.kind == values::logical_kind::time || logical.kind == values::logical_kind::duration;

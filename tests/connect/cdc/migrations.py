@@ -43,23 +43,20 @@ class Migrations:
     def start_connectors(self) -> None:
         converter = {"": "io.confluent.connect.avro.AvroConverter", ".schema.registry.url": self.pipeline.registry}
         if not self.uses_avro:
-            converter = {"": "org.apache.kafka.connect.json.JsonConverter", ".replace.null.with.default": "false"}
+            converter = {"": "org.apache.kafka.connect.json.JsonConverter"}
         converters = {f"{part}.converter{key}": text for part in ("key", "value") for key, text in converter.items()}
         table = f"{self.server.schema(self.name)}.t"
-        own = {"varbit.handling.mode": "string"} if self.is_postgres else {"include.schema.changes": "false"}
+        own = {} if self.is_postgres else {"include.schema.changes": "false"}
         self.pipeline.tool("topic", "create", f"{self.name}.{table}", "-p", 1)
         self.pipeline.create(self.name, self.server.connector(self.name, self.name) | converters | own | {
-            "table.include.list": table, "migration.handling.mode": "snapshot", "status.update.interval.ms": 200,
-            "all.fields.optional": str(self.uses_avro), "incremental.snapshot.chunk.size": self.random.choice((4, 99)),
+            "table.include.list": table, "status.update.interval.ms": 200,
+            "incremental.snapshot.chunk.size": self.random.choice((4, 99)),
             "retriable.restart.connector.wait.ms": 100})
         kind = "postgresql" if self.is_postgres else "mariadb"
         self.pipeline.create(self.copy_name, converters | {
             "connector.class": "io.confluent.connect.jdbc.JdbcSinkConnector", "topics": f"{self.name}.{table}",
             "connection.url": f"jdbc:{kind}://127.0.0.1:{self.server.port}/{self.copy_name}",
-            "connection.user": "ada", "connection.password": PASSWORD, "table.name.format": "t",
-            "transforms": "unwrap", "transforms.unwrap.type": "io.debezium.transforms.ExtractNewRecordState",
-            "insert.mode": "upsert", "pk.mode": "record_key", "delete.enabled": "true", "auto.create": "true",
-            "auto.evolve": "true", "auto.drop.not.null": str(not self.uses_avro), "replace.null.with.default": "false"})
+            "connection.user": "ada", "connection.password": PASSWORD, "table.name.format": "t"})
 
     def insert(self) -> str:
         numbers = ", ".join(str(self.next_number()) for _ in self.numbers)

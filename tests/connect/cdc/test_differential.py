@@ -102,7 +102,9 @@ class Scenario:
             self.applied += 1
             change = record["value"]
             table = change["source"]["table"]
-            if table == "marker":
+            if change["op"] == "t":
+                self.forget(table)
+            elif table == "marker":
                 self.marker = max(self.marker, record["key"]["id"])
             elif table != "signals":
                 key = (table, record["key"]["k"], record["key"]["id"])
@@ -244,9 +246,8 @@ class PostgresScenario(Scenario):
         """A statement gives every row a new value, which the log doesn't have. The task may be stopped meanwhile."""
         self.stop()
         is_running = self.random.random() < 0.5
-        reading = {"migration.handling.mode": "snapshot"}
         if is_running:
-            self.resume(reading)
+            self.resume()
         n = self.next_number()
         migrations = [
             f"ALTER TABLE early DROP n, ADD n int NOT NULL DEFAULT {n}; ALTER TABLE early ALTER n DROP DEFAULT;",
@@ -257,7 +258,7 @@ class PostgresScenario(Scenario):
             migrations.append(f"ALTER TABLE early SET UNLOGGED; UPDATE early SET n = {n}; ALTER TABLE early SET LOGGED;")
         self.sql(f"BEGIN; {self.random.choice(migrations)} COMMIT;")
         if not is_running:
-            self.resume(reading)
+            self.resume()
         self.pipeline.until("the rows are read again", lambda: self.apply_records() or all(
             value >= n for key, value in self.copy.items() if key[0] == "early"))
         self.sql(self.writes())

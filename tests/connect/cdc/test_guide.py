@@ -38,8 +38,8 @@ SELECT concat_ws('|', id, customer, total, rate::numeric(9,3), paid::int,
   to_char(opens, 'HH24:MI:SS.US'), items, encode(photo, 'hex')) FROM orders"""
 MARIADB_ROWS = """
 SELECT concat_ws('|', id, name, born, note, md5(story), {extra}) FROM customers;
-SELECT concat_ws('|', id, customer, total, cast(rate AS decimal(9,3)), paid, placed, due, opens, items,
-  lower(hex(photo))) FROM orders"""
+SELECT concat_ws('|', id, customer, total, cast(rate AS decimal(9,3)), paid, placed, due, opens,
+  CONVERT(items USING utf8mb4), lower(hex(photo))) FROM orders"""
 
 
 class Guide(unittest.TestCase):
@@ -50,7 +50,8 @@ class Guide(unittest.TestCase):
         self.addCleanup(self.source.remove)
         self.target = MariaDb()
         self.addCleanup(self.target.remove)
-        self.pipeline = Pipeline(folder, {"consumer.heartbeat.interval.ms": 500}, has_registry=True)
+        self.pipeline = Pipeline(folder, {"consumer.heartbeat.interval.ms": 500, "key.converter": None,
+                                          "value.converter": None}, has_registry=True)
         self.addCleanup(self.pipeline.close)
 
     def from_guide(self, name: str) -> dict[str, Any]:
@@ -69,7 +70,6 @@ class Guide(unittest.TestCase):
         self.source.run("CREATE DATABASE shop;")
         self.source.run(TABLES + ROUND.format(number=0), "shop")
         self.target.run("CREATE DATABASE copy;")
-        self.pipeline.tool("topic", "create", "copy.public.customers", "copy.public.orders")
         self.pipeline.connectors = {name: self.from_guide(name) for name in ("copy-source", "copy-sink")}
         for number in (1, 2):
             before = self.copied()
@@ -87,7 +87,7 @@ class Guide(unittest.TestCase):
         self.pipeline.until("the tables are equal", lambda: self.copied("email") == expected)
 
         changes = self.pipeline.follow("shop.public.customers")
-        plain_json = settings("cdc.md", "value.converter") | settings("editions.md", "moldau.edition")
+        plain_json = settings("cdc.md", "value.converter")
         self.pipeline.create("shop-changes", self.from_guide("shop-changes") | plain_json)
         count = int(self.source.run("SELECT count(*) FROM customers", "shop"))
         self.pipeline.until("the first example has read the table", lambda: len(changes.records()) == count)

@@ -186,7 +186,7 @@ class CaptureTest(unittest.TestCase):
         self.resume_connector(zero_date_handling_mode="replace")
         self.pipeline.until("the last row has arrived", lambda: len(self.topic.records()) == 3, may_fail=True)
         self.assertEqual([one["value"]["after"] for one in self.topic.records()[1:]],
-                         [{"id": 1, "n": "AP//////////", "day": None}, {"id": 2, "n": None, "day": None}])
+                         [{"id": 1, "n": 18446744073709551615, "day": None}, {"id": 2, "n": None, "day": None}])
 
     def test_writes_during_the_snapshot_arrive_once(self) -> None:
         self.sql("CREATE TABLE t (id INT AUTO_INCREMENT PRIMARY KEY, n INT); CREATE TABLE finished (n INT);\nDELIMITER //\n"
@@ -221,7 +221,7 @@ class CaptureTest(unittest.TestCase):
         self.assert_copied(self.finish())
 
     def test_worker_killed_in_the_stream_and_table_altered(self) -> None:
-        self.start_streaming("id INT PRIMARY KEY, n INT, old VARCHAR(9)")
+        self.start_streaming("id INT PRIMARY KEY, n INT, old VARCHAR(9)", migration_handling_mode="warn")
         self.pipeline.until("the snapshot is stored", lambda: "snapshot" not in self.pipeline.offset(self.name))
         self.sql(f"INSERT INTO t SELECT n, n, 'x' FROM {numbers(300)} ORDER BY n; DELETE FROM t WHERE id % 3 = 1;")
         self.await_row(1)
@@ -349,7 +349,7 @@ class CaptureTest(unittest.TestCase):
         self.assert_fails("has only executed" if IS_MYSQL else "is from another binary log", "snapshot.mode=when_needed")
 
     def test_rows_that_change_without_the_log_are_reported(self) -> None:
-        self.start_streaming()
+        self.start_streaming(migration_handling_mode="warn", skipped_operations="t")
         table, create = f"{self.name}.t", "CREATE TABLE t (id INT PRIMARY KEY);"
         steps = {"ALTER TABLE t ADD a INT; ALTER TABLE t ALTER a SET DEFAULT 5;":
                      f"{table} has got a default for the column a",
@@ -366,7 +366,8 @@ class CaptureTest(unittest.TestCase):
             self.pipeline.until(warning, lambda: warning in self.pipeline.worker.log_text())  # noqa: B023
 
     def test_a_uuid_column_that_was_renamed_since_stays_text(self) -> None:
-        self.start_streaming(f"id INT PRIMARY KEY, gone INT, n INT, a {'CHAR(36)' if IS_MYSQL else 'UUID'}")
+        self.start_streaming(f"id INT PRIMARY KEY, gone INT, n INT, a {'CHAR(36)' if IS_MYSQL else 'UUID'}",
+                             migration_handling_mode="warn")
         self.stop_connector()
         text = "123e4567-e89b-12d3-a456-426614174000"
         self.sql(f"INSERT INTO t (id, a) VALUES (1, '{text}'); ALTER TABLE t DROP gone, RENAME COLUMN a TO b;")

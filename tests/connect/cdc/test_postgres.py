@@ -73,10 +73,9 @@ class PostgresCapture(unittest.TestCase):
     def test_a_deferrable_key_is_named_in_a_warning(self) -> None:
         topic = self.prepare("deferred")
         self.sql("CREATE TABLE d (id int PRIMARY KEY DEFERRABLE); INSERT INTO d VALUES (1);")
-        self.pipeline.create(self.name, self.config())
+        self.pipeline.create(self.name, self.config({"missing.identity.handling.mode": "publish"}))
         self.await_marker(topic, 1)
         self.assertIn("The key of public.d is deferrable", self.pipeline.worker.log_text())
-        self.assertIn("which have no primary key that isn't deferrable: public.d.", self.pipeline.worker.log_text())
         self.assertNotIn("The key of public.t is deferrable", self.pipeline.worker.log_text())
 
     def test_the_workload_gives_debeziums_records(self) -> None:
@@ -302,7 +301,8 @@ class PostgresCapture(unittest.TestCase):
 
     def test_check_shows_rows_and_creates_nothing(self) -> None:
         self.prepare("preview", 1)
-        self.sql("CREATE TABLE keyless (n int); INSERT INTO keyless SELECT generate_series(1, 20);")
+        self.sql("CREATE TABLE keyless (n int); INSERT INTO keyless SELECT generate_series(1, 20);"
+                 "ALTER TABLE keyless REPLICA IDENTITY FULL;")
         file = self.pipeline.folder / "preview.json"
         config = {key: str(text) for key, text in self.config({"slot.drop.on.stop": "true"}).items()}
         file.write_text(json.dumps({"name": "preview", "config": config}))
@@ -310,7 +310,6 @@ class PostgresCapture(unittest.TestCase):
         done = run("connect", "check", file, "--worker-config", worker.folder / f"worker-{worker.port}.properties")
         self.assertEqual(done.code, 0, done.err)
         self.assertIn('"topic":"preview.public.keyless"', done.out)
-        self.assertIn("no primary key that isn't deferrable: public.keyless", done.out + done.err)
         self.assertEqual(self.sql("SELECT slot_name FROM pg_replication_slots WHERE database = 'preview' "
                                   "UNION SELECT pubname FROM pg_publication"), "")
 

@@ -14,6 +14,14 @@ OUTBOX = {"transforms": "outbox", "transforms.outbox.type": "io.debezium.transfo
           "predicates.table.type": "org.apache.kafka.connect.transforms.predicates.TopicNameMatches"}
 
 
+# The defaults that differ from Debezium's.
+AS_DEBEZIUM = {"moldau.typed.values": "false", "skipped.operations": "t", "migration.handling.mode": "warn",
+               "value.converter": "org.apache.kafka.connect.json.JsonConverter",
+               "value.converter.replace.null.with.default": "true", "transforms.unwrap.replace.null.with.default": "true"}
+AS_DEBEZIUM_IN_POSTGRES = {"interval.handling.mode": "numeric", "varbit.handling.mode": "bits",
+                           "publication.autocreate.mode": "all_tables", "missing.identity.handling.mode": "publish"}
+
+
 def tables(*names: str) -> dict[str, str]:
     return {"table.include.list": ",".join(rf"\w+\.{one}" for one in (*names, "marker"))}
 
@@ -47,7 +55,8 @@ def variants(database: Database) -> dict[str, dict[str, Any]]:
         common["doubles"] |= {"time.precision.mode": "isostring"}
     else:
         common["strings"] |= {"bigint.unsigned.handling.mode": "precise", "include.query": "true"}
-    return {prefix + name: config for name, config in common.items()}
+    defaults = AS_DEBEZIUM | (AS_DEBEZIUM_IN_POSTGRES if is_postgres else {})
+    return {prefix + name: defaults | config for name, config in common.items()}
 
 
 def file_name(database: Database) -> str:

@@ -5,8 +5,8 @@ moldau_test(connectors.http KIND faults UNITTEST test_http TIMEOUT 300 ${common}
 moldau_test(connectors.datagen KIND faults UNITTEST test_datagen TIMEOUT 300 ${common})
 moldau_test(connectors.mqtt KIND faults UNITTEST test_mqtt PACKAGES test_mqtt ${common})
 set(pipelines KIND cli SLOW NEEDS sql_engine PACKAGES test_databases TIMEOUT 600 ${common})
-moldau_test(connectors.edition ${pipelines}
-            UNITTEST test_edition_rows test_edition_copies test_edition_formats test_edition_operation test_edition_warnings)
+moldau_test(connectors.pipelines ${pipelines}
+            UNITTEST test_defaults test_rows test_migrations test_formats test_operation test_warnings)
 moldau_test(connectors.guide ${pipelines} UNITTEST test_guide)
 # They download MongoDB, and the second also MinIO, DuckDB and Iceberg's Java library.
 moldau_test(connectors.whole_copy ${pipelines} UNITTEST test_whole_copy.WholeCopy)
@@ -14,9 +14,9 @@ moldau_test(connectors.whole_copy_pairs KIND interop UNITTEST test_whole_copy.Ev
             NEEDS sql_engine parquet PACKAGES test_databases test_java TIMEOUT 900 ${common})
 # It downloads MongoDB, chDB and OpenSearch.
 moldau_test(connectors.whole_copy_analytics KIND interop LOCKS maven REQUIRES interop_peers
-            UNITTEST test_whole_copy.ToClickHouse test_whole_copy.ToSearch test_edition_analytics
+            UNITTEST test_whole_copy.ToClickHouse test_whole_copy.ToSearch test_analytics
             NEEDS sql_engine PACKAGES test_databases TIMEOUT 900 ${common})
-moldau_test(connectors.edition_lakes KIND interop UNITTEST test_edition_lakes
+moldau_test(connectors.lakes KIND interop UNITTEST test_lakes
             NEEDS sql_engine parquet PACKAGES test_databases test_java TIMEOUT 600 ${common})
 # It downloads chDB, which is large.
 moldau_test(connectors.clickhouse KIND interop UNITTEST test_clickhouse ${common}

@@ -90,7 +90,10 @@ class MariaDbCapture(MariaDbPolling):
 
     def settings(self):
         self.topic = f"{self.name}.shop.{self.name}"
-        return self.test.mariadb.connector("shop", self.name) | {"table.include.list": f"shop.{self.name}"}
+        # The defaults are Debezium's: a number for a boolean, and a failure at a number above 2^63 - 1.
+        return self.test.mariadb.connector("shop", self.name) | {
+            "table.include.list": f"shop.{self.name}", "tinyint1.handling.mode": "boolean",
+            "bigint.unsigned.handling.mode": "adaptive"}
 
 
 class SqlitePolling(Table):
@@ -137,8 +140,7 @@ class MongoSource(Table):
 
     def settings(self):
         return {"connector.class": "com.mongodb.kafka.connect.MongoSourceConnector", "topic.prefix": self.name,
-                "connection.uri": self.test.mongodb.uri, "database": "shop", "collection": self.name,
-                "startup.mode": "copy_existing"}
+                "connection.uri": self.test.mongodb.uri, "database": "shop", "collection": self.name}
 
 
 class MongoCapture(MongoSource):

@@ -7,7 +7,6 @@ import uuid
 from decimal import Decimal
 
 from column_types import Column
-from pipelines import UPSERTS
 from testbed.servers import clickhouse, iceberg, minio
 from testbed.worker import call
 
@@ -95,7 +94,7 @@ class Postgres(Target):
                        _int4="list", _text="document")
 
     def settings(self, topic):
-        return self.test.postgres_sink(topic, self.name) | UPSERTS
+        return self.test.postgres_sink(topic, self.name)
 
     def cells(self):
         rows = self.test.postgres_rows(self.name)
@@ -113,7 +112,7 @@ class MariaDb(Target):
                        datetime="timestamp instant", longblob="bytes", json="json")
 
     def settings(self, topic):
-        return self.test.mariadb_sink(topic, self.name) | UPSERTS
+        return self.test.mariadb_sink(topic, self.name)
 
     def cells(self):
         columns = self.test.mariadb.run(
@@ -139,7 +138,7 @@ class Sqlite(Target):
                        str=f"{TEXT_MEANINGS} date timestamp instant list document")
 
     def settings(self, topic):
-        return self.test.sqlite_sink(topic, self.name) | UPSERTS
+        return self.test.sqlite_sink(topic, self.name)
 
     def holds(self, value):
         """SQLite has no larger integers, so the sink refuses them."""
@@ -172,16 +171,15 @@ class MongoDb(Target):
 
     def settings(self, topic):
         return {"connector.class": "com.mongodb.kafka.connect.MongoSinkConnector", "topics": topic, "database": "copies",
-                "connection.uri": self.test.mongodb.uri, "collection": self.name, "delete.on.null.values": "true",
-                "document.id.strategy": "com.mongodb.kafka.connect.sink.processor.id.strategy.FullKeyStrategy",
-                "document.id.strategy.overwrite.existing": "true"}
+                "connection.uri": self.test.mongodb.uri, "collection": self.name}
 
     def expected(self, value):
         is_time = isinstance(value, datetime.datetime)
         return value.replace(microsecond=value.microsecond // 1000 * 1000) if is_time else value
 
     def cells(self):
-        return [with_value_types(row | row["_id"]) for row in self.test.mongodb.client.copies[self.name].find()]
+        rows = self.test.mongodb.client.copies[self.name].find()
+        return [with_value_types(row | (row["_id"] if isinstance(row["_id"], dict) else {})) for row in rows]
 
 
 class Parquet(Target):
@@ -328,7 +326,7 @@ class Search(Target):
     def settings(self, topic):
         self.index = topic
         return {"connector.class": "io.confluent.connect.elasticsearch.ElasticsearchSinkConnector", "topics": topic,
-                "connection.url": self.test.search.url, "behavior.on.null.values": "delete"}
+                "connection.url": self.test.search.url}
 
     def ask(self, method, path, body=None):
         answer = call(self.test.search.url, method, f"/{self.index}/{path}", body)

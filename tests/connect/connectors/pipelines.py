@@ -16,10 +16,7 @@ from testbed.tool import run
 from testbed.waiting import wait_until
 from testbed.worker import Worker
 
-EDITION = {"moldau.edition": "2027"}
 PLAIN_JSON = {"value.converter": "JsonConverter", "value.converter.schemas.enable": "false"}
-UPSERTS = {"auto.create": "true", "auto.evolve": "true", "insert.mode": "upsert", "pk.mode": "record_key",
-           "delete.enabled": "true"}
 
 
 def transform(kind, **settings):
@@ -30,6 +27,7 @@ def transform(kind, **settings):
 
 class PipelineTest(unittest.TestCase):
     worker_settings = {}
+    broker_settings = {}
 
     @classmethod
     def setUpClass(cls):
@@ -37,7 +35,7 @@ class PipelineTest(unittest.TestCase):
         cls.registry = f"http://127.0.0.1:{free_port()}"
         cls.broker = cls.enterClassContext(Node("moldau", cls.folder / "broker", {
             "num.partitions": 1, "offsets.topic.num.partitions": 1, "group.initial.rebalance.delay.ms": 0,
-            "moldau.schema.registry.listener": cls.registry}))
+            "moldau.schema.registry.listener": cls.registry, **cls.broker_settings}))
         cls.postgres = databases.Postgres()
         cls.addClassCleanup(cls.postgres.remove)
         cls.postgres.run("CREATE DATABASE shop; CREATE DATABASE copies;")
@@ -81,8 +79,7 @@ class PipelineTest(unittest.TestCase):
                                     "incrementing.column.name": column, "poll.interval.ms": 200}
 
     def capturing_source(self, table):
-        return self.postgres.connector("shop", table) | {"table.include.list": f"public.{table}",
-                                                         "publication.autocreate.mode": "filtered"}
+        return self.postgres.connector("shop", table) | {"table.include.list": f"public.{table}"}
 
     def postgres_sink(self, topic, table):
         return self.jdbc("copies") | {"connector.class": "JdbcSink", "topics": topic, "table.name.format": table}

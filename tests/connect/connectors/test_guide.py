@@ -1,4 +1,4 @@
-"""The guide's examples in the pairs that its pages suggest, on a worker with the guide's edition."""
+"""The guide's examples in the pairs that its pages suggest."""
 
 import json
 import re
@@ -6,26 +6,25 @@ import struct
 import unittest
 from decimal import Decimal
 
-from pipelines import EDITION, PipelineTest
+from pipelines import PipelineTest
 from testbed import ROOT
 from testbed.guide import example, fenced_blocks, setting_blocks, settings
 from testbed.servers import databases
 
 # Each is a page and a text that only one of its blocks of settings has.
 BLOCKS = {
-    "worker": ("index.md", "bootstrap.servers"), "edition": ("editions.md", "moldau.edition"),
-    "copy": ("sql.md", "delete.enabled"), "results": ("sql.md", "auto.create=true\n    insert.mode"),
+    "worker": ("index.md", "bootstrap.servers"), "results": ("sql.md", "auto.create=true\n    insert.mode"),
     "mariadb": ("cdc-mysql.md", "connector.class"), "signals": ("cdc-signals.md", "signal.data.collection"),
     "captured_json": ("cdc.md", "value.converter"), "plain_json": ("formats.md", "schemas.enable"),
     "windows": ("formats.md", "windowed"), "avro": ("registry-converters.md", "AvroConverter"),
     "entries": ("files.md", "multiline.start"), "parser": ("sql-transform.md", "parse,errors"),
-    "compacted": ("cdc.md", "topic.creation"),
     "rekey": ("transforms.md", "ValueToKey"), "dead_letters": ("runtime.md", "deadletterqueue"),
 }
-# tests/connect/test_commands.py, tests/sql/test_transform.py, tests/connect/test_exactly_once.py and
-# test_edition_copies.py run these.
+# tests/connect/test_commands.py, tests/sql/test_transform.py, tests/connect/test_exactly_once.py,
+# test_migrations.py and tests/connect/test_kafka.py run these.
 RUN_ELSEWHERE = [("index.md", "name=numbers"), ("sql-transform.md", "transforms=large"),
-                 ("exactly-once.md", "exactly.once"), ("cdc.md", "ByLogicalTableRouter")]
+                 ("exactly-once.md", "exactly.once"), ("cdc.md", "ByLogicalTableRouter"),
+                 ("kafka-worker.md", "consumer.isolation.level")]
 
 
 def lines(name):
@@ -46,11 +45,6 @@ class Coverage(unittest.TestCase):
 
 
 class Pairs(PipelineTest):
-    worker_settings = {"moldau.edition": lines("worker")["moldau.edition"]}
-
-    def test_the_guides_worker_has_the_edition(self):
-        self.assertEqual((self.worker_settings, lines("edition")), (EDITION, EDITION))
-
     def test_the_first_postgres_source_feeds_a_copy_and_plain_json_and_obeys_a_signal(self):
         page = (ROOT / "docs/guide/connect/cdc-signals.md").read_text()
         self.postgres.run(re.findall(r"^    (CREATE TABLE .*)$", page, re.M)[0]
@@ -61,7 +55,7 @@ class Pairs(PipelineTest):
             "database.hostname": "127.0.0.1", "database.port": self.postgres.port, "database.password": databases.PASSWORD}
         topic = "shop.public.customers"
         self.create("shop-changes", source | lines("signals"))
-        self.create("copy", self.jdbc("copies") | {"connector.class": "JdbcSink", "topics": topic} | lines("copy"))
+        self.create("copy", self.jdbc("copies") | {"connector.class": "JdbcSink", "topics": topic})
         self.create("log", self.file_sink(topic, "customers"))
         self.until("the rows arrive", lambda: len(self.postgres_rows("customers")) == 2)
         self.postgres.run("DELETE FROM customers WHERE id = 2", "shop")
@@ -74,16 +68,7 @@ class Pairs(PipelineTest):
         self.tool("topic", "create", "plain.public.customers")
         self.create("plain", source | own | lines("captured_json"))
         event = json.loads(self.tool("consume", "plain.public.customers", "-c", 1, "-f", "%s"), parse_float=Decimal)
-        self.assertEqual(event["after"], {"id": 1, "credit": Decimal("2.50"), "born": "1980-01-02", "note": None})
-
-    def test_the_first_postgres_source_creates_a_compacted_topic_on_request(self):
-        self.postgres.run("CREATE TABLE kept (id int PRIMARY KEY); INSERT INTO kept VALUES (1)", "shop")
-        own = {"name": "kept", "slot.name": "kept", "publication.name": "kept", "table.include.list": "public.kept",
-               "database.hostname": "127.0.0.1", "database.port": self.postgres.port,
-               "database.password": databases.PASSWORD}
-        self.create("kept", example("cdc.md", "shop-changes.properties") | own | lines("compacted"))
-        self.until("the topic exists", lambda: "shop.public.kept" in self.tool("topic", "list"))
-        self.assertIn("cleanup.policy=compact", self.tool("topic", "describe", "shop.public.kept"))
+        self.assertEqual(event["after"], {"id": 1, "credit": Decimal("2.50"), "born": 3653, "note": None})
 
     def test_the_first_mariadb_source_feeds_a_copy_with_its_prices(self):
         server = databases.MariaDb()
@@ -92,7 +77,7 @@ class Pairs(PipelineTest):
                    "INSERT INTO shop.orders VALUES (1, 2.5)")
         self.create("shop", lines("mariadb") | {"database.port": server.port, "database.user": "ada",
                                                             "database.password": databases.PASSWORD})
-        self.create("prices", self.postgres_sink("live.shop.orders", "prices") | lines("copy"))
+        self.create("prices", self.postgres_sink("live.shop.orders", "prices"))
         self.until("the row arrives", lambda: self.postgres_rows("prices") == [{"id": 1, "price": Decimal("2.50")}])
         self.assertEqual(self.postgres_types("prices"), {"id": "int4", "price": "numeric"})
 
@@ -106,7 +91,7 @@ class Pairs(PipelineTest):
         self.create("keyed", source | lines("plain_json") | rekey | {"name": "keyed", "topic": "keyed"})
         self.create("shown", self.postgres_sink("as_shown", "shown") | {"auto.create": "true"})
         self.create("avro", self.postgres_sink("as_avro", "avro") | {"auto.create": "true"} | registry)
-        self.create("rekeyed", self.postgres_sink("shop-keyed", "rekeyed") | lines("copy"))
+        self.create("rekeyed", self.postgres_sink("shop-keyed", "rekeyed") | lines("results"))
         expected = [json.loads(line) for line in fenced_blocks("connect/files.md", "json")[0].splitlines()]
         for table in ("shown", "avro", "rekeyed"):
             self.until(f"{table} has the rows", lambda table=table: self.postgres_rows(table) == expected)

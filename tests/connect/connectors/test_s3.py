@@ -75,7 +75,7 @@ class S3(ExampleTest):
         daily = {"name": "daily", "topics": "visits", "partitioner.class": "DailyPartitioner", "timezone": "UTC",
                  "timestamp.extractor": "RecordField"}
         self.tool(self.broker, "topic", "create", "orders")
-        self.start(source, self.sink | {"flush.size": 2, "moldau.edition": 2027}, self.sink | daily)
+        self.start(source, self.sink | {"flush.size": 2}, self.sink | daily)
         shown = [json.loads(line) for line in fenced_blocks("connect/files.md", "json")[0].splitlines()]
         self.until_there("the rows are stored", lambda: self.stored() == shown)
         self.until_there("the year is reported", lambda: "becomes a time in 1970" in self.worker_said())
@@ -273,7 +273,7 @@ class S3(ExampleTest):
         (self.folder / "day.parquet").write_bytes(body)
         self.assertEqual([["1.5"]], duckdb(f"SELECT kg FROM '{self.folder}/day.parquet'"))
 
-    def test_the_edition_gives_captured_times_and_decimals_the_types_of_parquet_and_avro(self) -> None:
+    def test_captured_times_and_decimals_get_the_types_of_parquet_and_avro(self) -> None:
         install.ensure("serializers")
         fields = [{"field": "day", "type": "int32", "name": "io.debezium.time.Date"},
                   {"field": "local", "type": "int64", "name": "io.debezium.time.MicroTimestamp"},
@@ -282,7 +282,7 @@ class S3(ExampleTest):
                    "fields": [{"field": "scale", "type": "int32"}, {"field": "value", "type": "bytes"}]}]
         row = {"day": 1, "local": 1, "zoned": "2024-03-01T00:30:00.000002+01:00", "rate": {"scale": 4, "value": "KlA="}}
         self.produce("orders", [{"schema": {"type": "struct", "fields": fields}, "payload": row}])
-        sink = self.sink | {"flush.size": 1, "moldau.edition": 2027, "value.converter": "AutoConverter",
+        sink = self.sink | {"flush.size": 1, "value.converter": "AutoConverter",
                             "partitioner.class": "DailyPartitioner", "timezone": "UTC",
                             "timestamp.extractor": "RecordField", "timestamp.field": "zoned"}
         kinds = {"parquet": PARQUET, "avro": AVRO}

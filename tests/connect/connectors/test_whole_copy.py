@@ -1,4 +1,4 @@
-"""With the edition, and nothing else about formats, a sink's target equals the source's table in values and types.
+"""With default settings, a sink's target equals the source's table in values and types.
 
 Each seed generates a table and its changes, and picks a source, a format, a transform, the partitions and a sink. The
 reference is the generated values, and the meanings of their columns. MOLDAU_SEEDS=100-199 runs other seeds.
@@ -13,7 +13,7 @@ from decimal import Decimal
 from column_types import Column
 from copy_sources import SOURCES, MongoSource
 from copy_targets import LIGHT_TARGETS, ClickHouse, ClickHouseText, Iceberg, Parquet, Postgres, Search
-from pipelines import EDITION, PLAIN_JSON, PipelineTest, transform
+from pipelines import PLAIN_JSON, PipelineTest, transform
 from testbed.servers import clickhouse, iceberg, minio, mongodb, opensearch
 from testbed.waiting import poll
 
@@ -109,7 +109,6 @@ class Scenario:
 
 
 class WholeCopy(PipelineTest):
-    worker_settings = EDITION
     targets = LIGHT_TARGETS
     seeds = "0-17"
 

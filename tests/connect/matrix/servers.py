@@ -69,12 +69,6 @@ class Servers(contextlib.ExitStack):
         assert done.code == 0, f"{words}: {done.err}"
         return done.out
 
-    def preview(self, name, settings):
-        """The remarks of `connect check`."""
-        file = self.folder / f"{name}.properties"
-        file.write_text("".join(f"{key}={text}\n" for key, text in {"name": name, **settings}.items()))
-        return run("connect", "check", file, bootstrap=self.broker.bootstrap).err
-
     def run_program(self, name, *command, ready_text=""):
         return self.enter_context(Program(self.folder / f"{name}.log", command, ready_text))
 

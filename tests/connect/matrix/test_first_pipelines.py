@@ -55,7 +55,8 @@ class FirstPipelines(FaultTest):
     def test_change_capture_keeps_nulls_and_explains_a_missing_table_and_slot_name(self):
         source = {"connector.class": "io.debezium.connector.postgresql.PostgresConnector", "topic.prefix": "shop",
                   "database.hostname": "127.0.0.1", "database.port": str(self.database.port), "database.user": "owner",
-                  "database.password": "secret", "database.dbname": "shop", "table.include.list": "public.people"}
+                  "database.password": "secret", "database.dbname": "shop", "table.include.list": "public.people",
+                  "status.update.interval.ms": "200"}
         self.tool(self.broker, "topic", "create", "shop.public.people")
         self.create("first", source)
         self.wait_for_status("Note: No table matches")
@@ -69,17 +70,15 @@ class FirstPipelines(FaultTest):
         self.create_sink("shop.public.people", "copied")
         self.check_rows("copied", ["(1,)", "(2,basic)", "(3,)"])
         event = json.loads(self.tool(self.broker, "consume", "shop.public.people", "-c", "1").out)
-        self.assertEqual(event["payload"]["source"]["snapshot"], "false")
+        self.assertEqual(event["payload"]["after"], {"id": 1, "tier": None})
 
-        self.create_sink("shop.public.people", "events", {"auto.create": "true"})
-        self.wait_for_status("add value.converter.rows=true")
+        self.create_sink("shop.public.people", "events", {"auto.create": "true", "value.converter.rows": "false"})
         self.until("the events arrive whole", lambda: self.database.try_run("SELECT op FROM events", "shop").stdout.strip())
 
-        follows = {"insert.mode": "upsert", "pk.mode": "record_key", "delete.enabled": "true"}
         self.database.run("CREATE TABLE existing (LIKE people INCLUDING ALL); DELETE FROM people WHERE id = 1;"
                           "UPDATE people SET tier = 'gold' WHERE id = 3;", "shop")
-        self.create_sink("shop.public.people", "existing", follows)
-        self.create_sink("shop.public.people", "created", follows | {"auto.create": "true", "value.converter.rows": "true"})
+        self.create_sink("shop.public.people", "existing")
+        self.create_sink("shop.public.people", "created")
         for table in ("existing", "created"):
             self.until("the last change arrives", lambda table=table: "(3,gold)" in self.read_rows(table))
             self.check_rows(table, ["(2,basic)", "(3,gold)"])
@@ -94,15 +93,6 @@ class FirstPipelines(FaultTest):
                   "--schema-registry", self.registry, stdin='{"id":1,"note":null}\n')
         self.create_sink("notes", "notes", {"auto.create": "true", "value.converter.schema.registry.url": self.registry})
         self.check_rows("notes", ["(1,)"])
-
-    def test_a_default_still_fills_an_omitted_field_between_captured_rows(self):
-        fields = [{"field": "id", "type": "int32"}, {"field": "n", "type": "int32", "optional": True, "default": 7}]
-        rows = [("t.Value", {"id": 1, "n": None}), ("Row", {"id": 2}), ("t.Value", {"id": 3, "n": None})]
-        self.tool(self.broker, "produce", "mixed", stdin="".join(
-            json.dumps({"schema": {"type": "struct", "name": name, "fields": fields}, "payload": row}) + "\n"
-            for name, row in rows))
-        self.create_sink("mixed", "mixed", {"auto.create": "true"})
-        self.check_rows("mixed", ["(1,)", "(2,7)", "(3,)"])
 
     def test_an_empty_cell_is_null_unless_its_column_holds_text_or_no_null(self):
         self.database.run("CREATE TABLE orders (id int, day date, count int, paid bool, code uuid, note text);"
@@ -133,7 +123,7 @@ class FirstPipelines(FaultTest):
         self.create_sink("parcels", "doubled", {
             "auto.create": "true", "transforms": "q", "transforms.q.type": "moldau.connect.transforms.Sql",
             "transforms.q.query": "SELECT id, kg * 2 AS kg FROM record"})
-        self.check_rows("doubled", ["(1,3.0)", "(2,-0.250)", "(3,200)", "(4,0)"])
+        self.check_rows("(SELECT id, trim_scale(kg) FROM doubled)", ["(1,3)", "(2,-0.25)", "(3,200)", "(4,0)"])
         self.assertNotIn("has changed from", self.worker.log_tail())
 
     def test_polling_explains_a_missing_table_until_it_exists(self):
@@ -149,8 +139,8 @@ class FirstPipelines(FaultTest):
         self.tool(self.broker, "produce", "damaged", stdin='{"id":\n{"id":2}\n')
         self.create_sink("damaged", "staging.kept", {"auto.create": "true"})
         self.wait_for_status("To skip such records")
-        advice = re.search(r"To skip such records, set (\S+), (\S+) and (\S+)\. ", self.connect("status")).groups()
-        self.create_sink("damaged", "staging.kept", {"auto.create": "true", "retry.backoff.ms": "200", "max.retries": "999",
+        advice = re.search(r"To skip such records, set (\S+)\. ", self.connect("status")).groups()
+        self.create_sink("damaged", "staging.kept", {"auto.create": "true", "retry.backoff.ms": "200",
                                                      **dict(line.split("=") for line in advice)})
         self.wait_for_status("Create the schema of the table staging.kept")
         self.database.run("CREATE SCHEMA staging", "shop")

@@ -1,7 +1,6 @@
 """Every writer against every reader: one small table arrives unchanged.
 
-Writers and readers have their defaults. Where a sink keeps the output that JsonConverter gives, `connect check` must name
-the one setting for rows. Each test lists those writers, as docs/guide/connect/formats.md does.
+Writers and readers have their defaults.
 """
 
 import contextlib
@@ -20,10 +19,6 @@ from testbed.waiting import wait_until
 from testbed.worker import call
 
 COLUMNS = list(table.ROWS[0])
-# The writers of JSON with its schema.
-EVENTS = {"postgres_cdc", "mariadb_cdc", "mongodb_cdc"}
-TYPED = {"from_sqlite", "postgres_source", "mariadb_source", "mongodb_inferred"}
-TEXT, BYTES = {"mongodb_source"}, {"mqtt_source"}
 
 
 class Light(unittest.TestCase):
@@ -55,7 +50,7 @@ class Light(unittest.TestCase):
                 except (ArithmeticError, KeyError, TypeError, ValueError) as error:
                     self.fail(f"{error!r} in {rows}")
 
-    def check_sink(self, settings_of, rows_of, needs_setting=()):
+    def check_sink(self, settings_of, rows_of):
         """Runs a connector for each topic. Both functions take the writer's name, which is also the target's."""
         connectors = {name: f"{self._testMethodName}-{name}" for name in self.topics}
         for name, connector in connectors.items():
@@ -63,10 +58,6 @@ class Light(unittest.TestCase):
                 "topics": self.topics[name], "consumer.override.fetch.max.wait.ms": 100, "transforms": "route",
                 "transforms.route.type": "org.apache.kafka.connect.transforms.RegexRouter",
                 "transforms.route.regex": ".*", "transforms.route.replacement": name}
-            if name in needs_setting:
-                with self.subTest(name):
-                    self.assertIn("add value.converter.rows=true", self.at.preview(connector, settings))
-                settings["value.converter.rows"] = "true"
             self.addCleanup(self.at.worker.ask, "DELETE", f"/connectors/{connector}")
             self.at.worker.create(connector, settings)
 
@@ -77,7 +68,6 @@ class Light(unittest.TestCase):
 
         def committed_rows(name):
             wait_until("the sink has committed", lambda: has_committed(name), details=self.at.worker.log_tail)
-            self.assertNotIn("converter.rows", self.at.worker.ask("GET", f"/connectors/{connectors[name]}/status").text)
             return rows_of(name)
 
         self.check(committed_rows)
@@ -88,9 +78,9 @@ class Light(unittest.TestCase):
         copy(self.at, copy.__name__, targets)
         self.check(lambda name: table.parse_lines(self.at.tool("consume", targets[self.topics[name]], "-c", 2)))
 
-    def check_sql_sink(self, connection_of, rows_of, needs_setting=EVENTS | TEXT):
+    def check_sql_sink(self, connection_of, rows_of):
         settings = {"connector.class": "io.confluent.connect.jdbc.JdbcSinkConnector", "auto.create": "true"}
-        self.check_sink(lambda name: settings | connection_of(name), rows_of, needs_setting)
+        self.check_sink(lambda name: settings | connection_of(name), rows_of)
 
     def test_consume(self):
         options = ("-e", "--rows", "--schema-registry", self.at.registry)
@@ -117,14 +107,12 @@ class Light(unittest.TestCase):
         folder = self.at.folder
         settings = {"connector.class": "FileStreamSink", "format": "json"}
         self.check_sink(lambda name: settings | {"file": folder / f"{name}.out"},
-                        lambda name: table.parse_lines((folder / f"{name}.out").read_text("utf-8")),
-                        EVENTS | TYPED | TEXT | BYTES)
+                        lambda name: table.parse_lines((folder / f"{name}.out").read_text("utf-8")))
 
     def test_http_sink(self):
         api = self.at.api
         settings = {"connector.class": "moldau.connect.http.HttpSinkConnector", "http.api.url": api.url + "/${topic}"}
-        self.check_sink(lambda _: settings, lambda name: table.parse_lines("\n".join([*api.bodies[f"/{name}"], ""])),
-                        EVENTS | TYPED | TEXT | BYTES)
+        self.check_sink(lambda _: settings, lambda name: table.parse_lines("\n".join([*api.bodies[f"/{name}"], ""])))
 
     def test_mqtt_sink(self):
         def subscribe(name, *options):
@@ -135,7 +123,7 @@ class Light(unittest.TestCase):
             return {"connector.class": "io.confluent.connect.mqtt.MqttSinkConnector", "mqtt.qos": 1,
                     "mqtt.retained.enabled": "false", "mqtt.server.uri": f"tcp://127.0.0.1:{self.at.mosquitto.port}"}
 
-        self.check_sink(settings, lambda name: table.parse_lines(subscribe(name, "-C", 2)), EVENTS | TYPED | TEXT)
+        self.check_sink(settings, lambda name: table.parse_lines(subscribe(name, "-C", 2)))
 
     def test_sqlite_sink(self):
         def rows(name):
@@ -143,8 +131,7 @@ class Light(unittest.TestCase):
                 database.row_factory = sqlite3.Row
                 return list(map(dict, database.execute(f"SELECT * FROM {name}")))
 
-        self.check_sql_sink(lambda name: {"connection.url": f"jdbc:sqlite:{self.at.folder}/{name}.db"}, rows,
-                            EVENTS | TYPED | TEXT)
+        self.check_sql_sink(lambda name: {"connection.url": f"jdbc:sqlite:{self.at.folder}/{name}.db"}, rows)
 
     def test_postgres_sink(self):
         def rows(name):
@@ -171,7 +158,7 @@ class Whole(Light):
         def rows(name):
             return table.parse_lines(b"".join(self.at.minio.objects("lake", f"JsonFormat/{name}/").values()).decode())
 
-        self.check_sink(lambda _: self.s3_settings("JsonFormat"), rows, EVENTS | TYPED | TEXT | BYTES)
+        self.check_sink(lambda _: self.s3_settings("JsonFormat"), rows)
 
     def test_s3_sink_with_parquet(self):
         def rows(name):
@@ -180,13 +167,13 @@ class Whole(Light):
             files = f"read_parquet('{self.at.folder}/{name}-*.parquet', union_by_name=true)"
             return [json.loads(text, parse_float=Decimal) for text, in minio.duckdb(f"SELECT to_json(t) FROM {files} t")]
 
-        self.check_sink(lambda _: self.s3_settings("ParquetFormat"), rows, EVENTS | {"mongodb_inferred"})
+        self.check_sink(lambda _: self.s3_settings("ParquetFormat"), rows)
 
     def test_iceberg_sink(self):
         settings = self.at.iceberg.access | {"connector.class": iceberg.SINK, "iceberg.control.commit.interval-ms": 500,
                                              "iceberg.tables.auto-create-enabled": "true"}
         self.check_sink(lambda name: settings | {"iceberg.tables": f"db.{name}"},
-                        lambda name: self.at.iceberg.rows(f"db.{name}"), EVENTS)
+                        lambda name: self.at.iceberg.rows(f"db.{name}"))
 
     def test_clickhouse_sink(self):
         server = self.at.clickhouse
@@ -211,10 +198,10 @@ class Whole(Light):
             return [hit["_source"] | {field: times[0] for field, times in hit.get("fields", {}).items()} for hit in hits]
 
         self.check_sink(lambda _: {"connector.class": "io.confluent.connect.elasticsearch.ElasticsearchSinkConnector",
-                                   "connection.url": url, "key.ignore": "true"}, rows, EVENTS)
+                                   "connection.url": url, "key.ignore": "true"}, rows)
 
     def test_mongodb_sink(self):
         server = self.at.mongodb
         self.check_sink(lambda name: {"connector.class": "com.mongodb.kafka.connect.MongoSinkConnector",
                                       "connection.uri": server.uri, "database": "copies", "collection": name},
-                        lambda name: list(server.client.copies[name].find()), EVENTS | TEXT)
+                        lambda name: list(server.client.copies[name].find()))

@@ -49,7 +49,7 @@ class Pipeline(WithFolder):
 
     def start_worker(self, broker):
         url = f"http://127.0.0.1:{free_port()}"
-        overrides = (f"listeners={url}", f"bootstrap.servers={broker.bootstrap}", "moldau.edition=2027")
+        overrides = (f"listeners={url}", f"bootstrap.servers={broker.bootstrap}")
         self.worker = self.enterContext(Program(self.folder / "worker.log", [
             os.environ["MOLDAU_BIN"], "connect", "distributed", *(f"--override={each}" for each in overrides)]))
         wait_until("the worker answers", lambda: run("connect", "status", "-w", url).code == 0,

@@ -120,6 +120,9 @@ def cases() -> dict[str, Case]:
     }
 
 
+AS_IN_JAVA = dict.fromkeys(("moldau.rows", "moldau.typed.values", "moldau.apply.changes"), "false")
+
+
 def stored_text(document: Config, has_any_order: bool) -> str:
     """Java writes a map's fields in the order of their hashes; only inside `_id` does that order matter."""
     util = driver("bson.json_util")
@@ -139,7 +142,7 @@ def run_sinks(rig: Rig, server: MongoDb) -> dict[str, list[str]]:
     for name, (config, records) in cases().items():
         rig.produce(f"sink-{name}", [(encode(key), encode(content)) for key, content in records])
         rig.worker.create(name, {"connector.class": SINK, "connection.uri": server.uri, "database": "written",
-                                 "topics": f"sink-{name}"} | config)
+                                 "topics": f"sink-{name}"} | AS_IN_JAVA | config)
     for name, (_, records) in cases().items():
         rig.await_commit(name, len(records))
     written = server.client.written

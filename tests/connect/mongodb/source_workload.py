@@ -106,9 +106,11 @@ class SourceWorkload:
         uri = server.uri.replace("//", f"//localhost:{server.port},")
         if connector == "mongodb":
             common = {"connector.class": SOURCE, "connection.uri": uri, "database": "shop", "copy.existing": "true",
-                      "poll.await.time.ms": 200}
+                      "poll.await.time.ms": 200, "change.stream.full.document": "default"}
         else:
             common = {"connector.class": DEBEZIUM, "mongodb.connection.string": uri, "database.include.list": "shop"}
+        # The Java connectors' types.
+        common["moldau.typed.values"] = "false"
         variants = MONGODB_VARIANTS if connector == "mongodb" else DEBEZIUM_VARIANTS
         self.configs = {name: common | more | {"topic.prefix": name} for name, more in variants.items()}
 

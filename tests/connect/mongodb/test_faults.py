@@ -407,10 +407,10 @@ class OneServer(MongoTest):
         self.server.client.shop.secrets.insert_one({"_id": 1})
         source = self.debezium({"collection.include.list": None})
         self.rig.start_worker(
-            wrong=source | {"topic.prefix": "wrong", "database.exclude.list": "absent",
+            wrong=source | {"topic.prefix": "wrong", "moldau.strict.masks": "false", "database.exclude.list": "absent",
                             "collection.exclude.list": "secrets",
                             "field.exclude.list": "shop.orders.mail,shop.order.email"},
-            strict=source | {"topic.prefix": "strict", "collection.exclude.list": "secrets", "moldau.edition": 2027},
+            strict=source | {"topic.prefix": "strict", "collection.exclude.list": "secrets"},
             right=source | {"collection.exclude.list": "shop.secrets", "field.exclude.list": "shop.orders.email"})
         texts = ("absent of database.exclude.list matches no database", "as in shop.secrets",
                  "shop.orders.mail of field.exclude.list has so far matched no", "shop.order.email of field.exclude.list")

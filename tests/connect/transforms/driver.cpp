@@ -22,6 +22,8 @@ result<std::optional<record>> apply_class(const value& request, record in) {
   const value& config = request["config"];
   for (std::size_t i = 0; i < config.map_size(); ++i)
     given.emplace(config.map_key(i).text(), config.map_value(i).text());
+  // Kafka's defaults. With typed values, more records are refused, and times keep more digits.
+  given.insert({{"moldau.typed.values", "false"}, {"replace.null.with.default", "true"}});
   const settings with(found->definition(), given);
   if (found->kind == abi::plugin_kind::predicate) {
     const auto made = found->make_predicate();

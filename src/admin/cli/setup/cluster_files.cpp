@@ -138,7 +138,6 @@ std::string worker_properties(const cluster_plan& plan) {
   std::string out =
       "# Connectors use this login too.\n" + login_lines(plan, authority, "connect", plan.worker_password);
   out += fmt::format(R"(
-moldau.edition=2027
 group.id=connect-cluster
 config.storage.topic=connect-configs
 offset.storage.topic=connect-offsets
