@@ -16,12 +16,8 @@ namespace {
 constexpr std::chrono::milliseconds progress_interval{15};
 
 /// Whether the view's topic has the rows of the offsets in its progress.
-template <typename Progress>
-bool has_published(const Progress& of) {
-  if constexpr (requires { of.is_partial; }) {
-    if (of.is_partial) return false;
-  }
-  return of.is_loaded;
+bool has_published(const views::stored_view& view) {
+  return view.progress.is_loaded && !view.progress.is_partial;
 }
 
 class write_waiter {
@@ -82,7 +78,7 @@ class write_waiter {
 
   result<void> await_progress(const std::string& name, views::stored_view view, views::positions ends) {
     MOLDAU_TRY(trim_markers(view.progress.read, ends));
-    for (int round = 1; !has_published(view.progress) || views::count_lag(view.progress.read, ends) > 0; ++round) {
+    for (int round = 1; !has_published(view) || views::count_lag(view.progress.read, ends) > 0; ++round) {
       if (round % 20 == 0) {
         MOLDAU_TRY_ASSIGN(const sql::view_status status, sql::read_view_status(context_, admin_, name));
         if (status.problem.starts_with("is paused") || status.problem.starts_with("has stopped")) {
