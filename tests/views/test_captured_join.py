@@ -55,8 +55,9 @@ class CapturedJoin(ViewTest):
         self.addCleanup(database.remove)
         database.run("".join(f"CREATE TABLE {name} (id int PRIMARY KEY, balance int); "
                              f"INSERT INTO {name} SELECT generate_series(0, 4), 0;" for name in ("current", "savings")))
-        self.worker.create("bank", database.connector("postgres", "bank") | {"max.batch.size": "7"})
-        self.addCleanup(self.worker.ask, "DELETE", "/connectors/bank")
+        source = database.connector("postgres", "bank") | {"max.batch.size": "7"}
+        self.worker.create("bank", source)
+        self.addCleanup(lambda: self.worker.ask("DELETE", "/connectors/bank"))
         wait_until("the snapshot is there", lambda: "bank.public.savings" in self.topics() and len(
             self.receive("bank.public.savings")) == 5, details=lambda: self.task("bank"))
         total = "SELECT sum(balance) AS total, sum(abs(balance)) AS moved FROM {}"
@@ -79,7 +80,7 @@ class CapturedJoin(ViewTest):
                            for name in self.worker.ask("GET", "/connectors").json}
                 self.worker.kill()
                 self.use(self.start_worker())
-                for name, config in configs.items():
+                for name, config in (configs | {"bank": source}).items():
                     self.worker.create(name, config)
             moved = int(database.run("SELECT 2 * sum(balance) FROM savings;"))
             for view in ("direct", "chained"):

@@ -56,7 +56,7 @@ class ViewTest(SqlTest):
                                   **{key.replace("_", "."): text for key, text in properties.items()}})
 
     def create(self, name, query, verb="CREATE", options=""):
-        self.addCleanup(self.worker.ask, "DELETE", f"/connectors/{name}")
+        self.addCleanup(lambda: self.worker.ask("DELETE", f"/connectors/{name}"))
         self.sql(f"{verb} MATERIALIZED VIEW {name} {options} AS {query}")
 
     def task(self, name, worker=None):
