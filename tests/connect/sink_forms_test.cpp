@@ -73,7 +73,8 @@ TEST_F(SinkForms, ANullBecomesItsDefaultOnlyOnRequest) {
     append(topic, {}, R"({"schema":{"type":"int32","optional":true,"default":7},"payload":null})");
   }
   start_worker();
-  configure_sink("forms-default", {{"value.converter.replace.null.with.default", "true"}});
+  configure_sink("forms-default", {{"value.converter", "moldau.connect.AutoConverter"},
+                                   {"value.converter.replace.null.with.default", "true"}});
   configure_sink("forms-null");
   EXPECT_EQ(memory::at("forms-default").wait_for(1).at(0).value, value(7));
   EXPECT_TRUE(memory::at("forms-null").wait_for(1).at(0).value.is_null());

@@ -34,8 +34,8 @@ class Transform(SqlTest):
         cls.worker.launch().wait_until_ready()
 
     def trace(self, name):
-        return "".join(task.get("trace", "") for task in
-                       self.worker.ask("GET", f"/connectors/{name}/status").json.get("tasks", []))
+        tasks = self.worker.ask("GET", f"/connectors/{name}/status").json.get("tasks", [])
+        return re.sub(r"Note: The task has skipped .*\n", "", "".join(task.get("trace", "") for task in tasks))
 
     def start_sink(self, name, values, config):
         self.send(name, values)

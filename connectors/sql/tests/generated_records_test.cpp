@@ -206,8 +206,14 @@ class SqlGeneratedRecords : public SqlPipeline {
     // SQLite keeps text that isn't UTF-8, which only a blob can show.
     const bool is_raw =
         is("sqlite") && admin().columns({.schema = "", .name = table})->back().type == column_type::text;
-    const std::string query =
-        is_raw ? "SELECT id, CAST(v AS BLOB) FROM " + table + " ORDER BY v IS NULL" : "SELECT * FROM " + table;
+    // Doubles without a schema get PostgreSQL's numeric, whose NaN a cursor can't return.
+    const bool has_doubles_as_numeric =
+        is("postgres") && admin().columns({.schema = "", .name = table})->back().declared.starts_with("numeric") &&
+        std::ranges::all_of(values,
+                            [](const value& one) { return one.is_null() || one.kind() == value_kind::float64; });
+    const std::string query = is_raw ? "SELECT id, CAST(v AS BLOB) FROM " + table + " ORDER BY v IS NULL"
+                              : has_doubles_as_numeric ? "SELECT id, v::float8 FROM " + table
+                                                       : "SELECT * FROM " + table;
     const auto cursor = admin().query(query, {}, 0).value();
     for (auto one = cursor->next(); !one || !one->empty(); one = cursor->next()) {
       if (!one) throw std::runtime_error(one.error().message);

@@ -121,12 +121,7 @@ class Contract:
 
     def check_times(self):
         row = self.rows(self.name)[0]
-        self.assertEqual([BORN, SEEN], [datetime.datetime.fromisoformat(row[name]) for name in ("born", "seen")])
-
-    def check_numbers(self):
-        """For a target that keeps times as the record has them."""
-        row = self.rows(self.name)[0]
-        self.assertEqual(ROW, {name: row[name] for name in ROW})
+        self.assertEqual([BORN, SEEN], [datetime.datetime.fromisoformat(str(row[name])) for name in ("born", "seen")])
 
     def test_a_replay_keeps_the_guarantee_and_a_reset_writes_everything(self):
         self.run_sink(4)
@@ -278,7 +273,7 @@ class S3(Contract, WithBroker):
             self.server.call("DELETE", f"/lake/{key}")
 
     def check_times(self):
-        """Objects keep the record's numbers, so times show only in the folders."""
+        super().check_times()
         for field, time in (("born", BORN), ("seen", SEEN)):
             self.reset()
             self.run_sink(4, field, **{"partitioner.class": "DailyPartitioner", "timezone": "UTC",
@@ -298,7 +293,7 @@ class Parquet(S3):
             files.append(str(file))
         return [row for (row,) in duckdb(f"SELECT t FROM read_parquet({files}) t")]
 
-    check_times = Contract.check_numbers
+    check_times = Contract.check_times
 
 
 class AivenS3(S3):
@@ -311,7 +306,7 @@ class AivenS3(S3):
                        "s3.commits.dir": "commits",
                        "file.name.template": f"topics/{target}/" + "{{topic}}-{{partition}}-{{start_offset}}"}
 
-    check_times = Contract.check_numbers
+    check_times = Contract.check_times
 
 
 class Search(Contract, WithBroker):
@@ -384,8 +379,7 @@ class Mongo(Contract, WithBroker):
         self.run_sink(6)
 
     def check_times(self):
-        """Only the time field of a time series becomes a date."""
-        self.check_numbers()
+        super().check_times()
         for field, time in (("born", BORN), ("seen", SEEN)):
             self.reset()
             self.run_sink(4, field, **{"timeseries.timefield": field, "timeseries.timefield.auto.convert": "true"})
@@ -423,8 +417,6 @@ class File(Contract, WithBroker):
 
     def drop(self, target):
         (self.folder / "files" / target).unlink()
-
-    check_times = Contract.check_numbers
 
     def test_every_stock_sink_has_a_class_here(self):
         stock = {one["class"] for one in self.worker.ask("GET", "/connector-plugins").json if one["type"] == "sink"}
@@ -468,8 +460,6 @@ class Http(Contract, WithBroker):
     def drop(self, target):
         del self.received[target]
 
-    check_times = Contract.check_numbers
-
 
 class Mqtt(Contract, WithBroker):
     connector = "io.confluent.connect.mqtt.MqttSinkConnector"
@@ -498,8 +488,6 @@ class Mqtt(Contract, WithBroker):
 
     def drop(self, target):
         self.server.publish("dropped", target.encode())
-
-    check_times = Contract.check_numbers
 
 
 if __name__ == "__main__":
