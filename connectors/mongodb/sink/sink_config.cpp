@@ -349,7 +349,7 @@ result<topic_options> topic_options::from(const settings& all, const std::string
   MOLDAU_TRY(read_write_models(with, out));
   MOLDAU_TRY(check_id_is_kept(out));
   out.unused_settings = find_unused_settings(with, out);
-  out.applies_changes = mongodb::applies_changes(with) && text_of(with, "document.id.strategy").empty() &&
+  out.applies_changes = connectors::applies_changes(with) && text_of(with, "document.id.strategy").empty() &&
                         text_of(with, "writemodel.strategy").empty() && out.time_series.empty();
   out.placeholder = values::value_placeholder(with.text("unavailable.value.placeholder"));
   out.is_ordered = with.flag("bulk.write.ordered");
