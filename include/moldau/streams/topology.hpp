@@ -100,7 +100,7 @@ class topology {
   /// Sets how long a step that depends on order waits for a quiet partition: until it has been read to its end, and has
   /// had no record for `idle`. Use it if producers may be that late, or if you replay old data with pauses.
   ///
-  /// Without `idle`, a record waits about as long as it took to arrive: a fraction of a second in live traffic, and
+  /// Without `idle`, a fresh record waits for a fraction of a second, and a delayed or old one for
   /// `default_idle_time` at most.
   MOLDAU_API void use_watermarks(std::optional<std::chrono::milliseconds> idle = {});
   /// While all inputs of an operator are quiet, its windows close as if a record had come that is `delay` older than

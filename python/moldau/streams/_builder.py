@@ -150,8 +150,8 @@ class Builder:
     def use_watermarks(self, idle: timedelta | None = None) -> None:
         """Sets how long a step that depends on order waits for a quiet partition: until it has had no record for `idle`.
 
-        Use it if producers may be that late, or if you replay old data with pauses. Without `idle`, a record waits about
-        as long as it took to arrive: a fraction of a second in live traffic, and ten seconds at most.
+        Use it if producers may be that late, or if you replay old data with pauses. Without `idle`, a fresh record waits
+        for a fraction of a second, and a delayed or old one for ten seconds at most.
         """
         _native.use_watermarks(self._graph.native, None if idle is None else to_ms(idle))
 

@@ -109,12 +109,12 @@ TEST(WatermarkValve, AReplayIsNeverLateIfItEndsWithinTheIdleTime) {
   }
 }
 
-TEST(WatermarkValve, ADelayedRecordWaitsAboutAsLongAsItTookToArrive) {
+TEST(WatermarkValve, ADelayedRecordWaitsForItsProducersNextBatch) {
   valve_task task;
   task.live(5s);
   const std::int64_t time_ms = task.wall_ms() - 1'500;
   task.take(0, time_ms);
-  task.live(1'400ms);
+  task.live(5'400ms);
   EXPECT_LT(task.limit_ms(), time_ms);
   task.live(200ms);
   EXPECT_GE(task.limit_ms(), time_ms);

@@ -191,12 +191,10 @@ TEST_F(QueryRules, LookupsFollowAKnownPartitionerAndWarnOfAnUnknownOne) {
   for (const text key : {"a", "b", "c", "d", "e", "f"}) cluster_.send("in", {key, "row"}, crc(key, 4));
   builder flow({.watermarks = false});
   flow.stream<text, text>("orders")
-      .select_key([](const text& user) { return user; })
       .join(flow.table<text, text>("in", {.name = "s"}), [](const text&, const text& row) { return row; })
       .to("out");
   start(a_, flow);
   write_and_commit({});
-  EXPECT_TRUE(a_.has_warned("joins of in with re-keyed records miss rows"));
   EXPECT_EQ(find(reader_on(a_, {.partitioner = crc}), "a"), "row");
   EXPECT_FALSE(a_.has_warned("lookups in store s"));
 

@@ -386,16 +386,14 @@ TEST_P(EveryTable, AnInnerJoinReportsARowThatFollowsItsRecord) {
   cluster_.live(1s);
   cluster_.write("rows", {{"a", "soon"}, {"d", std::nullopt}});
   cluster_.live(30s);
-  // An aggregate of a table has only its newest rows, so the first order gets its row while it waits for the watermark.
-  const bool gets_later_row = std::get<0>(GetParam()) == table_kind::regrouped;
-  EXPECT_EQ(results(), gets_later_row ? std::vector<text>{"1soon"} : std::vector<text>());
-  EXPECT_TRUE(app_.has_warned(gets_later_row ? uncertain_row : "prices got 1 record too late for a join"));
+  EXPECT_THAT(results(), ::testing::IsEmpty());
+  EXPECT_TRUE(app_.has_warned("prices got 1 record too late for a join"));
   cluster_.write("rows", {{"b", "in time"}});
   cluster_.live(40s);
   cluster_.write("rows", {{"c", "much later"}});
   cluster_.live(90s);
   EXPECT_TRUE(app_.has_warned("prices got 1 record too late for a join"));
-  EXPECT_EQ(app_.has_warned("prices got 1 record (2 since the start) too late for a join"), !gets_later_row);
+  EXPECT_TRUE(app_.has_warned("prices got 1 record (2 since the start) too late for a join"));
   EXPECT_FALSE(app_.has_warned("3 since the start"));
 }
 

@@ -32,7 +32,7 @@ class StreamsRules : public ::testing::Test {
     return flow;
   }
   static builder count(source_options from = {}) {
-    builder flow({.watermarks = false});
+    builder flow({.watermarks = false, .refuse_future_times = false});
     flow.stream<text, text>("in", std::move(from))
         .group_by_key()
         .count({.name = "s"})
@@ -436,7 +436,7 @@ TEST_F(StreamsRules, EachOperatorKeepsItsOwnTimeWhenItsTaskMoves) {
 TEST_F(StreamsRules, ARepartitionTopicTakesTimesInTheFuture) {
   create({"in"});
   cluster_.create("out", 1, {{"message.timestamp.after.max.ms", std::to_string(INT64_MAX)}});
-  builder flow({.watermarks = false});
+  builder flow({.watermarks = false, .refuse_future_times = false});
   flow.stream<text, text>("in", timed_by_value()).repartition("moved").to("out");
   cluster_.write("in", {{"tomorrow", std::to_string(cluster_.wall_ms() + 86'400'000)}});
   start(a_, flow);

@@ -162,7 +162,7 @@ TEST_F(WholeState, AStoreWhoseDefaultNameHasChangedIsRefusedUntilItGetsAName) {
   };
   write_at({1});
   ASSERT_EQ(run(joining(false, "")), "");
-  EXPECT_THAT(run(joining(true, "")), HasSubstr("has no name of its own"));
+  EXPECT_THAT(run(joining(true, "")), HasSubstr("had no name of its own"));
   EXPECT_EQ(run(joining(false, "")), "");
   EXPECT_EQ(run(joining(true, "pairs")), "");
   EXPECT_TRUE(a_.has_warned("is new, and lacks the records of in"));

@@ -19,6 +19,10 @@ constexpr std::chrono::seconds producers_recovery_time{15};
 constexpr std::chrono::seconds replay_detection_time{1};
 /// An older record is no live traffic, even if its own input has no live limit yet.
 constexpr std::int64_t live_age_max_ms = 2'000;
+/// A delayed record suspends the rule for live traffic until its producer's next batch is overdue: that batch would be
+/// delayed too, and the rule would make it late.
+constexpr std::int64_t batch_interval_min_ms = 1'000;
+constexpr std::int64_t ages_until_next_batch = 3;
 
 bool have_writers_ended_snapshots(const input_progress& input) {
   return std::ranges::all_of(input.writers, [](const auto& each) { return each.second.has_snapshot_ended; });
@@ -56,7 +60,8 @@ bool watermark_valve::note_surprise(input_progress& input, std::int64_t time_ms,
   if (time_ms < 0 || time_ms >= input.expected_from_ms) return has_changed;
   has_changed |= is_live(now);
   const std::int64_t idle_ms = std::chrono::ceil<std::chrono::milliseconds>(rules_.idle).count();
-  const std::int64_t wait_ms = std::min(add_saturated(input.expected_from_ms - time_ms, live_delay_max_ms), idle_ms);
+  const std::int64_t age_ms = std::min(add_saturated(input.expected_from_ms - time_ms, live_delay_max_ms), idle_ms);
+  const std::int64_t wait_ms = std::min(batch_interval_min_ms + (ages_until_next_batch * age_ms), idle_ms);
   not_live_until_ = std::max(not_live_until_, now + std::chrono::milliseconds(wait_ms));
   // The other writers may have got such records too, and must confirm their limits anew.
   for (auto& [id, writer] : input.writers) writer.last.live_limit_ms = -1;
