@@ -400,15 +400,17 @@ TEST_P(Watermarks, SortedRecordsSurviveAKillAndAreProcessedOnceAfterAClose) {
   write(1, 0, 300);
   write(2, 0, 10);
   start();
-  ASSERT_TRUE(cluster_.await([&] { return cluster_.read("out").size() == 60; }));
+  // The six records of the slowest partition's last second wait for more of their time.
+  ASSERT_TRUE(cluster_.await([&] { return cluster_.read("out").size() == 54; }));
   cluster_.live(2s);
   instance_.kill();
   instance_.replace_disk();
   write(2, 10, 200);
   start();
-  ASSERT_TRUE(cluster_.await([&] { return cluster_.read("out").size() >= 1'200; }));
+  ASSERT_TRUE(cluster_.await([&] { return cluster_.read("out").size() >= 1'194; }));
   ASSERT_EQ(cluster_.close(instance_), "");
   write(2, 200, 300);
+  flow_.use_watermarks(3s);
   start();
   cluster_.live(20s);
   EXPECT_EQ(cluster_.read("out").size(), 1'800);
@@ -433,7 +435,7 @@ TEST_P(Watermarks, ProcessorsThatShareAStoreTakeTheirRecordsInOneOrder) {
 }
 
 TEST_P(Watermarks, AProgramThatWouldLoseWaitingRecordsIsRefused) {
-  builder changed;
+  builder changed({.watermarks = false});
   changed.stream<text, text>("in").repartition("shops").to("out");
   flow_.use_watermarks(1h);
   by_shop().repartition("shops").to_table().to_stream().to("out");
