@@ -109,13 +109,17 @@ class StreamsUpgrade : public ::testing::Test {
   }
 
   void await_results(const results& expected) {
+    await_results(expected, [&](const auto& each) {
+      return cluster_.end_offset({each.first, partition_id(0)}).value() >= std::ssize(each.second);
+    });
+  }
+  /// `is_complete` takes an entry of `expected`.
+  template <typename Condition>
+  void await_results(const results& expected, const Condition& is_complete) {
     auto reader = client::consumer::make({.client = {.bootstrap_servers = cluster_.bootstrap_servers()}}).value();
     std::map<topic_partition, offset> starts;
     for (const auto& [topic, records] : expected) starts[{topic, partition_id(0)}] = offset(0);
     reader.assign(starts).get().value();
-    const auto is_complete = [&](const auto& each) {
-      return cluster_.end_offset({each.first, partition_id(0)}).value() >= std::ssize(each.second);
-    };
     const auto deadline = std::chrono::steady_clock::now() + std::chrono::minutes(2);
     while (!std::ranges::all_of(expected, is_complete) && std::chrono::steady_clock::now() < deadline) {
       reader.poll(std::chrono::milliseconds(100)).get().value();
@@ -199,7 +203,11 @@ TEST_F(StreamsUpgrade, GoesOnWithTodaysDefaultsFromItsOwnStoresAndTopics) {
   };
   auto app = application::start(make_topology(), options).value();
   await_results(
-      {{"counts", expected.at("counts")}, {"windows", expected.at("windows")}, {"joined", expected.at("joined")}});
+      {{"counts", expected.at("counts")}, {"windows", expected.at("windows")}, {"joined", expected.at("joined")}},
+      // Offsets count the markers of transactions too.
+      [&](const auto& each) {
+        return last_results(cluster_.records({each.first, partition_id(0)})) == last_results(each.second);
+      });
   const result<void> closed = app.close();
   EXPECT_TRUE(closed) << closed.error().message;
   for (const char* topic : {"counts", "windows", "joined"})
