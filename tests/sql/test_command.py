@@ -197,7 +197,7 @@ class Command(SqlTest):
         for start in (2, 3):
             self.tool("topic", "delete-records", "aged", f"0:{start}")
             (advice,) = re.findall("may lack rows.*'moldau (topic alter .*?)'", self.sql("FROM latest('aged')")[1])
-            self.assertEqual(self.rows("SELECT count(*) FROM aged"), [(3 - start,)])
+            self.assertEqual(self.rows("SELECT count(*) FROM topic('aged')"), [(3 - start,)])
         self.tool(*advice.split())
         self.send("aged", [change("r", str(key), {"id": key}) for key in range(3)])
         self.assertEqual(self.rows("SELECT count(*) FROM latest('aged')"), [(3,)])

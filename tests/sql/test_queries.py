@@ -98,7 +98,7 @@ def random_query(random, number):
         f"SELECT a.id, b.name FROM (FROM {table} WHERE {one}) a {random.choice(['', 'LEFT', 'FULL'])} "
         f"JOIN (FROM TOPIC WHERE {other}) b USING (_offset)",
         f"SELECT _key, n FROM (SELECT *, count(*) OVER (PARTITION BY _key) AS n FROM {table}) WHERE {one}",
-        f"SELECT (SELECT count(*) FROM TOPIC), (SELECT sum(_offset) FROM {table} WHERE {one}), "
+        f"SELECT (SELECT count(*) FROM TOPIC) AS n, (SELECT sum(_offset) FROM {table} WHERE {one}) AS total, "
         "(SELECT count(*) FROM latest('TOPIC')), (SELECT count(*) FROM tail('TOPIC', 2)), "
         "(SELECT count(*) FROM tail('TOPIC', 3))",
     ]
