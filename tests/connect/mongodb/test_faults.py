@@ -273,7 +273,7 @@ class OneServer(MongoTest):
     def test_a_partial_update_of_a_dotted_name_never_changes_the_nested_field(self):
         original = {"_id": 1, "a.b": 1, "a": {"b": 2}, "pad": "x" * 300}
         self.orders.insert_one(original)
-        self.rig.start_worker(source=self.source({"change.stream.full.document": None}), sink=self.sink(),
+        self.rig.start_worker(source=self.source({"change.stream.full.document": "default"}), sink=self.sink(),
                               debezium=self.debezium({"capture.mode": "change_streams"}))
         for name in ("source", "debezium"):
             self.await_position(name)
@@ -287,7 +287,7 @@ class OneServer(MongoTest):
 
     def test_a_server_without_expanded_events_is_followed_with_a_warning(self):
         self.fail_commands({"times": 1}, failCommands=["aggregate"], errorCode=40415)
-        self.rig.start_worker(source=self.source(self.named_uri() | {"change.stream.full.document": None,
+        self.rig.start_worker(source=self.source(self.named_uri() | {"change.stream.full.document": "default",
                                                                      "startup.mode": "latest"}))
         self.await_position("source")
         self.orders.insert_one({"_id": 1})
