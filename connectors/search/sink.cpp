@@ -133,6 +133,10 @@ result<http_response> search_sink_task::ask(const char* method, const std::strin
   for (std::int64_t attempt = 0;; ++attempt) {
     auto out = client_->send(method, path, body);
     const bool may_pass = out ? is_transient(*out) : out.error().retriable();
+    if (!out && may_pass && attempt >= options_.retries && !options_.retries_outages && !context_->is_stopping()) {
+      return fatal(out.error().message + "; given up after " + std::to_string(options_.retries) +
+                   " more attempts (max.retries)");
+    }
     if (!may_pass || attempt >= options_.retries || !wait_before(attempt)) return out;
   }
 }

@@ -82,7 +82,8 @@ class sink_model {
     const std::int64_t id = upserts_ ? below(12) : sent_;
     const auto partition = static_cast<std::int32_t>(id % model_partitions);
     const char* const to = std::array{"a", "b", "both"}.at(static_cast<std::size_t>(id % 3));
-    std::vector<value::entry> row = {{"id", id}, {"to", to}, {"v", sent_++}};
+    // An int64 without a schema would get a column of doubles, which the fake lake doesn't store.
+    std::vector<value::entry> row = {{"id", id}, {"to", to}, {"v", static_cast<std::int32_t>(sent_++)}};
     if (chance(5)) row.emplace_back("x" + std::to_string(below(3)), "y");
     const value content = upserts_ && chance(25) ? value() : value::map(row);
     log(partition).push_back(
