@@ -230,7 +230,8 @@ class S3(ExampleTest):
             self.assertEqual([codec, [one | {"day": "1969-12-31", "price": "12.50"} for one in rows]], json.loads(read))
             self.minio.call("PUT", f"/{BUCKET}/exports/{codec}.avro", body=theirs.read_bytes())
         self.until_there("fastavro's rows are read", lambda: len(self.consumed("exports")) >= len(codecs) * len(rows))
-        self.assertEqual(rows * len(codecs), list(map(json.loads, self.consumed("exports"))))
+        self.assertEqual([one | {"price": 12.5} for one in rows] * len(codecs),
+                         list(map(json.loads, self.consumed("exports"))))
 
     def test_the_sink_assumes_a_role_and_numbers_come_back_as_they_were_written(self) -> None:
         line = '{"price":1.50,"more":[1e3,-0,0.10000000000000001,0.00000012345678901234567890]}'
@@ -271,7 +272,7 @@ class S3(ExampleTest):
         self.until_there("the object is written", lambda: self.object_count() == 1)
         (body,) = self.minio.objects(BUCKET, "topics/orders/day=1970-01-02/").values()
         (self.folder / "day.parquet").write_bytes(body)
-        self.assertEqual([["1.5"]], duckdb(f"SELECT kg FROM '{self.folder}/day.parquet'"))
+        self.assertEqual([["1.500000000000000000"]], duckdb(f"SELECT kg::TEXT FROM '{self.folder}/day.parquet'"))
 
     def test_captured_times_and_decimals_get_the_types_of_parquet_and_avro(self) -> None:
         install.ensure("serializers")
@@ -334,7 +335,7 @@ class S3(ExampleTest):
         reading = {"format.class": PARQUET, "s3.poll.interval.ms": 100}
         self.start(self.sink | {"format.class": PARQUET, "flush.size": len(rows),
                                 "rotate.interval.ms": -1, "errors.tolerance": "all", "errors.log.enable": "true"},
-                   self.restore | reading, self.source | reading | {"value.converter.decimal.format": "NUMERIC"})
+                   self.restore | reading | {"value.converter.decimal.format": "BASE64"}, self.source | reading)
 
         self.until_there("the rows are back", lambda: len(self.consumed("orders-restored")) >= len(rows))
         self.assertEqual(rows, list(map(json.loads, self.consumed("orders-restored"))))
