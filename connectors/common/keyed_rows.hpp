@@ -22,7 +22,10 @@ enum class keyed_row : std::uint8_t { none, captured, document, view, polled };
     return is_id ? keyed_row::document : keyed_row::none;
   }
   if (std::ranges::contains(one.headers, "moldau.view", &connect::header::name)) return keyed_row::view;
-  if (!key.name().ends_with("Key") || key.name() == "moldau.Key") return keyed_row::none;
+  if (!key.name().ends_with("Key") || key.name() == "moldau.Key") {
+    // ExtractNewDocumentState leaves the key without a name.
+    return key.field_count() == 1 && key.field_name(0) == "_id" ? keyed_row::document : keyed_row::none;
+  }
   const std::string_view table = key.name().substr(0, key.name().size() - 3);
   if (!table.ends_with('.')) return row && row.name() == table ? keyed_row::polled : keyed_row::none;
   // A sink that gets whole events keeps a log of them.

@@ -125,7 +125,7 @@ class Commands(FaultTest):
                              "format": "json", "errors.tolerance": "all"})
         self.wait_for_status("Note: Every record so far was bad")
         self.tool(self.broker, "produce", "orders", stdin='{"schema":null,"payload":1}\n')
-        self.wait_for_status("Note:", False)
+        self.wait_for_status("Every record so far", False)
 
     def test_a_file_source_gives_the_remedy_for_a_folder_and_for_indented_json(self):
         (self.folder / "in").mkdir()

@@ -60,7 +60,8 @@ class SharedWork(FaultTest):
             # Without a key, a record that is written twice is there twice.
             yield f"table-{number}", {
                 "connector.class": "io.confluent.connect.jdbc.JdbcSinkConnector", "topics": topic, "auto.create": "true",
-                "connection.url": f"jdbc:sqlite:{self.path(f'copy-{number}.db')}", "table.name.format": "orders"}
+                "connection.url": f"jdbc:sqlite:{self.path(f'copy-{number}.db')}", "table.name.format": "orders",
+                "insert.mode": "insert"}
 
     def copied_lines(self, number):
         copy = self.path(f"copy-{number}.txt")
