@@ -111,7 +111,8 @@ TEST(WatermarkValve, AReplayIsNeverLateIfItEndsWithinTheIdleTime) {
 
 TEST(WatermarkValve, ADelayedRecordWaitsForItsProducersNextBatch) {
   valve_task task;
-  task.live(5s);
+  // The wait must end before the other partitions turn idle.
+  task.live(3s);
   const std::int64_t time_ms = task.wall_ms() - 1'500;
   task.take(0, time_ms);
   task.live(5'400ms);
