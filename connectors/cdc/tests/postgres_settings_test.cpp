@@ -39,7 +39,9 @@ TEST_F(PostgresCapture, AFailingHeartbeatStatementDoesNotEndTheCapture) {
 TEST_F(PostgresCapture, ASettingIsHonouredOrRefusedByName) {
   const auto refused = [&](const char* key, const char* text) {
     std::string out;
-    for (const auto& one : postgres_source::check(settings_with({{key, text}}))) out += one.name;
+    // As in `moldau connect check`, a failed connection is a mistake, not an outage.
+    const settings with = settings_with({{key, text}, {"connection.attempts", "1"}});
+    for (const auto& one : postgres_source::check(with)) out += one.name;
     return out;
   };
   for (const auto& [key, text] : connect::properties{{"signal.data.collection", "s"},
