@@ -142,8 +142,8 @@ class Access(FaultTest):
         tls = ssl.create_default_context(ssl.Purpose.CLIENT_AUTH, cafile=client[0])
         tls.load_cert_chain(*server)
         tls.verify_mode, tls.maximum_version = ssl.CERT_REQUIRED, ssl.TLSVersion.TLSv1_2
-        config = {"connector.class": SEARCH, "topics": "t", "name": "s", "connection.timeout.ms": "30000", "max.retries": "0",
-                  "connection.url": f"https://127.0.0.1:{self.serve(tls)}"}
+        config = {"connector.class": SEARCH, "topics": "t", "name": "s", "connection.timeout.ms": "30000",
+                  "max.retries": "0", "connection.url": f"https://127.0.0.1:{self.serve(tls)}"}
         # In a properties file, PEM has no line breaks.
         keystore = {"keystore.certificate.chain": client[0].read_text().replace("\n", " "),
                     "keystore.key": client[1].read_text()}
