@@ -185,16 +185,26 @@ TEST_F(StreamsUpgrade, CompletesAFolderThatIsBehindItsChangelogs) {
   EXPECT_LT(restored.at("named"), changes);
 }
 
-/// Watermarks change the order and the number of some updates, so this compares each key's last result.
+/// Watermarks change the order of results, and the number of a table's updates.
 TEST_F(StreamsUpgrade, GoesOnWithTodaysDefaultsFromItsOwnStoresAndTopics) {
   load_folder("killed");
   load_topics("killed");
-  const auto last_results = [](const auto& records) {
-    std::map<std::optional<std::string>, std::optional<std::string>> out;
-    for (const auto& each : records) out[each.key] = each.value;
+  // Each row's last update, or all of the join's records.
+  const auto last_results = [](const std::string& topic, const auto& records) {
+    std::multimap<std::string, std::string> rows;
+    for (const auto& each : records) {
+      if (topic != "joined") rows.erase(each.key.value());
+      rows.emplace(each.key.value(),
+                   each.value.value() + "@" + std::to_string(topic == "joined" ? each.timestamp_ms : 0));
+    }
+    std::vector<std::pair<std::string, std::string>> out(rows.begin(), rows.end());
+    std::ranges::sort(out);
     return out;
   };
-  const results expected = results_without_upgrade(records_until_kill);
+  results expected = results_without_upgrade(records_until_kill);
+  // This record has no partner, and its window ends a second before the input. The reference still holds its result.
+  const input_record unmatched = input_at(113);
+  expected["joined"].push_back({unmatched.key, unmatched.value + "-", unmatched.timestamp_ms, {}});
   application_options options{
       .application_id = application_id, .bootstrap_servers = cluster_.bootstrap_servers(), .state_dir = state_};
   std::atomic<std::int64_t> restored = 0;
@@ -206,12 +216,15 @@ TEST_F(StreamsUpgrade, GoesOnWithTodaysDefaultsFromItsOwnStoresAndTopics) {
       {{"counts", expected.at("counts")}, {"windows", expected.at("windows")}, {"joined", expected.at("joined")}},
       // Offsets count the markers of transactions too.
       [&](const auto& each) {
-        return last_results(cluster_.records({each.first, partition_id(0)})) == last_results(each.second);
+        return std::ranges::includes(last_results(each.first, cluster_.records({each.first, partition_id(0)})),
+                                     last_results(each.first, each.second));
       });
   const result<void> closed = app.close();
   EXPECT_TRUE(closed) << closed.error().message;
   for (const char* topic : {"counts", "windows", "joined"})
-    EXPECT_EQ(last_results(cluster_.records({topic, partition_id(0)})), last_results(expected.at(topic))) << topic;
+    EXPECT_THAT(last_results(topic, cluster_.records({topic, partition_id(0)})),
+                ::testing::ContainerEq(last_results(topic, expected.at(topic))))
+        << topic;
   EXPECT_EQ(restored, 0);
   const auto topics = admin_.list_topics().get().value();
   for (const client::listed_topic& topic : topics) EXPECT_FALSE(topic.name.contains("-input-")) << topic.name;
