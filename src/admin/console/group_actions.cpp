@@ -128,9 +128,9 @@ result<json> reset_group(const action_context& in, const parameters& given) {
     }
     starts[partition] = offset(to);
   }
-  operations::group_commits commits = operations::plan_reset(group.name, group.offsets, starts).commits;
+  const operations::group_commits commits = operations::plan_reset(group.name, group.offsets, starts).commits;
   MOLDAU_TRY(require_all(group.is_share_group ? in.admin.alter_share_group_offsets(group.name, starts).get()
-                                              : in.admin.alter_group_offsets(group.name, std::move(commits)).get()));
+                                              : in.admin.alter_group_offsets(group.name, commits).get()));
   return json::object();
 }
 
