@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <array>
 #include <chrono>
+#include <iterator>
 #include <map>
 #include <set>
 
@@ -41,11 +42,11 @@ class ticker final : public record_processor<std::string, std::string> {
   store_view<std::string, std::string> state_;
 };
 
-builder exact_topology(bool is_optimized) {
+builder exact_topology(const builder_options& options, bool is_optimized) {
   using text = std::string;
   const auto to_text = [](std::int64_t number) { return std::to_string(number); };
   const auto last_digit = [](const text& id) { return id.substr(id.size() - 1); };
-  builder flow({.watermarks = false});
+  builder flow(options);
   flow.add_store(make_key_value_store("ticks"));
   const auto events = flow.stream<text, text>("events");
   events.to("copied");
@@ -79,12 +80,12 @@ builder exact_topology(bool is_optimized) {
 
 class exact_run {
  public:
-  explicit exact_run(sim::simulator& world)
+  exact_run(sim::simulator& world, const builder_options& options)
       : world_(world),
         cluster_(world, 3),
         is_optimized_(below(2) == 0),
-        flow_(exact_topology(is_optimized_)),
-        undisturbed_(exact_topology(is_optimized_)),
+        flow_(exact_topology(options, is_optimized_)),
+        undisturbed_(exact_topology({.watermarks = false}, is_optimized_)),
         commit_interval_ms_(std::array{100, 1'000, 3'000}.at(below(3))),
         time_ms_(cluster_.wall_ms()),
         standby_replicas_(std::array{0, 1, 1, 2}.at(below(4))),
@@ -217,13 +218,34 @@ class exact_run {
     }
   }
 
+  [[nodiscard]] std::multiset<std::string> results_in(const std::string& topic) {
+    std::multiset<std::string> out;
+    for (const text_record& each : cluster_.read(topic)) out.insert(each.key + "=" + *each.value);
+    return out;
+  }
+
+  void take_expected_results() {
+    for (const char* topic : {"copied", "counted", "regrouped", "joined", "finals"}) {
+      for (const auto& each : undisturbed_.take_bytes(topic)) expected_[topic].insert(*each.key + "=" + *each.value);
+      EXPECT_FALSE(expected_[topic].empty()) << topic;
+    }
+    for (const auto& each : undisturbed_.take_bytes("classes")) expected_classes_[*each.key] = *each.value;
+  }
+
+  /// The offsets of repartition topics don't show that: watermarks keep them growing, and records wait in stores.
+  bool have_results_arrived() {
+    check_instances();
+    const auto has_arrived = [&](const auto& each) { return results_in(each.first).size() >= each.second.size(); };
+    return std::ranges::all_of(expected_, has_arrived) && cluster_.read_table("classes") == expected_classes_;
+  }
+
   /// The last events close all windows but their own.
   void settle() {
     time_ms_ = cluster_.wall_ms() + 5'000;
     for (std::uint64_t i = 0; i < exact_keys; ++i) send("events", fmt::format("key-{}", i), next_id());
     cluster_.flush();
     std::vector<std::string> topics = matched_.topics();
-    topics.insert(topics.end(), {"events", "others", "profiles", "app-digits-repartition", "app-classes-repartition"});
+    topics.insert(topics.end(), {"events", "others", "profiles"});
     for (const std::string& topic : topics) {
       EXPECT_TRUE(cluster_.await([&] {
         check_instances();
@@ -231,22 +253,22 @@ class exact_run {
       })) << topic
           << " is never committed";
     }
+    take_expected_results();
+    // `compare` names what is missing.
+    static_cast<void>(cluster_.await([&] { return have_results_arrived(); }));
     // All tasks must be running somewhere, so that every store is complete when the instances close.
     EXPECT_TRUE(cluster_.await([&] { return cluster_.is_settled(standby_replicas_); })) << "the group never settles";
+    // A surplus result would come within this time, and the stores are saved.
+    cluster_.live(12s);
   }
 
   void compare() {
-    for (const char* topic : {"copied", "counted", "regrouped", "joined", "finals"}) {
-      std::multiset<std::string> expected;
-      std::multiset<std::string> found;
-      for (const auto& each : undisturbed_.take_bytes(topic)) expected.insert(*each.key + "=" + *each.value);
-      for (const text_record& each : cluster_.read(topic)) found.insert(each.key + "=" + *each.value);
-      EXPECT_FALSE(expected.empty()) << topic;
-      EXPECT_EQ(found, expected) << topic;
+    for (const auto& [topic, expected] : expected_) {
+      std::vector<std::string> differences;
+      std::ranges::set_symmetric_difference(results_in(topic), expected, std::back_inserter(differences));
+      EXPECT_EQ(differences, std::vector<std::string>()) << topic;
     }
-    std::map<std::string, std::string> classes;
-    for (const auto& each : undisturbed_.take_bytes("classes")) classes[*each.key] = *each.value;
-    EXPECT_EQ(cluster_.read_table("classes"), classes);
+    EXPECT_EQ(cluster_.read_table("classes"), expected_classes_);
     std::map<std::string, std::int64_t> ticks;
     for (const text_record& each : cluster_.read("ticked")) {
       ASSERT_EQ(std::stoll(*each.value), ++ticks[each.key]) << "the punctuations of " << each.key;
@@ -257,7 +279,6 @@ class exact_run {
   /// Every saved store, also one that a killed instance left, equals its committed changelog up to its checkpoint.
   /// Compaction may have dropped older rows, so a row is compared only if the changelog hasn't changed it since.
   void check_stores() {
-    cluster_.live(12s);
     for (simulated_instance* each : instances_) each->kill();
     for (const std::string store : {"counts", "digits", "classes"}) {
       for (std::int32_t partition = 0; partition < exact_partitions; ++partition) {
@@ -299,13 +320,23 @@ class exact_run {
   pattern_input matched_;
   std::array<simulated_instance*, 3> instances_{};
   std::uint64_t next_id_ = 0;
+  std::map<std::string, std::multiset<std::string>> expected_;
+  std::map<std::string, std::string> expected_classes_;
 };
 
+bool run_with_faults(const builder_options& options, std::uint64_t seeds) {
+  return sim::for_each_seed({.count = seeds,
+                             .settings = [](std::uint64_t) { return sim::calm(); },
+                             .failed = [] { return ::testing::Test::HasFailure(); }},
+                            [&](sim::simulator& world) { exact_run(world, options).run(); });
+}
+
 TEST(ExactlyOnceUnderFaults, ReadersSeeEachResultOfAnUndisturbedRunOnce) {
-  EXPECT_TRUE(sim::for_each_seed({.count = 3,
-                                  .settings = [](std::uint64_t) { return sim::calm(); },
-                                  .failed = [] { return ::testing::Test::HasFailure(); }},
-                                 [](sim::simulator& world) { exact_run(world).run(); }));
+  EXPECT_TRUE(run_with_faults({}, 2));
+}
+
+TEST(ExactlyOnceUnderFaults, ReadersSeeEachResultOnceWithoutWatermarks) {
+  EXPECT_TRUE(run_with_faults({.watermarks = false}, 2));
 }
 
 }  // namespace
