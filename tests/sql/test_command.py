@@ -248,6 +248,8 @@ class Command(SqlTest):
             ("jsonb_array_length(jsonb_extract_path(_value, 'doc', 'a'))", 2),
             ("[jsonb_exists(_value, 'doc'), jsonb_exists(_value, 'a')]", [True, False]),
             ("jsonb_build_object('n', 1, 'all', jsonb_build_array(to_jsonb('x'), 2))", {"n": 1, "all": ["x", 2]}),
+            ("initcap('žOFIE o''brien-x 1st')", "Žofie O'Brien-X 1st"),
+            ("[json_agg(_offset), jsonb_agg(doc.a[1])]", [[0], [1]]),
             ("""jsonb_array_elements_text('["only"]')""", "only"),
         ]:
             with self.subTest(expression):

@@ -360,6 +360,39 @@ class FallbackTypes(SqlTest):
             [("10",), ("10",), ([{"at": EARLY}],)],
         )
 
+    def test_an_enum_of_postgresql_has_the_order_of_its_labels(self):
+        def event(connector, labels, status):
+            def structure(name, *fields):
+                return {"type": "struct", "optional": True, "field": name, "fields": fields}
+
+            enum = {"type": "string", "field": "status", "name": "io.debezium.data.Enum",
+                    "parameters": {"allowed": labels}}
+            schema = structure("", structure("before", enum), structure("after", enum), {"type": "string", "field": "op"},
+                               structure("source", {"type": "string", "field": "connector"}))
+            return json.dumps({"schema": schema | {"name": "orders.Envelope"}, "payload": {
+                "before": None, "after": {"status": status}, "op": "c", "source": {"connector": connector}}})
+
+        # The second label has been renamed.
+        events = [("new,it's paid,done", "it's paid"), ("new,settled,done", "done"), ("new,settled,done", "new")]
+        for connector in ("postgresql", "mysql"):
+            self.send(connector, [event(connector, *one) for one in events])
+        self.send("comma_labels", [event("postgresql", "z,b,a", status) for status in ("z,b", "a")])
+        for query, expected in [
+            ("SELECT list(status ORDER BY status) FROM {}", ["new", "it's paid", "done"]),
+            ("SELECT [min(status), max(status), max(least(status, 'settled'))] FROM {}", ["new", "done", "settled"]),
+            ("SELECT count(*) FROM {} WHERE status BETWEEN 'new' AND 'settled'", 2),
+            ("SELECT max(r) FILTER (status = 'done') FROM (SELECT status, rank() OVER (ORDER BY status) AS r FROM {})", 3),
+            ("SELECT max(coalesce(status, 'new')) FROM {}", "done"),
+            ("SELECT max(coalesce(status, 'none')) FROM {}", "new"),
+            ("SELECT max(status::VARCHAR) FROM {}", "new"),
+            ("SELECT max(status) FROM topic('mysql')", "new"),
+            ("SELECT count(status) FROM topic('comma_labels')", 2),
+        ]:
+            with self.subTest(query):
+                self.assertEqual(self.rows(query.format("topic('postgresql')")), [(expected,)])
+        self.assertIn("no label", self.refusal("FROM topic('postgresql') WHERE status > 'payed'"))
+        self.assertIn("order of an enum", self.refusal("SELECT median(status) FROM topic('postgresql')"))
+
     def test_percentiles_keep_their_digits(self):
         self.send("prices", ['{"price": 1.25}', '{"price": 1.26}'])
         self.assertEqual(
@@ -371,6 +404,16 @@ class FallbackTypes(SqlTest):
                 ([Decimal("1.253"), Decimal("1.2599")], Decimal("0.005"), Decimal("0.5")),
             ],
         )
+
+    def test_half_a_cent_is_rounded_away_from_zero(self):
+        cents = range(-14200, 14200, 71)
+        self.send("halves", [f'{{"n": {n}, "price": {Decimal(n + more) / 100}}}' for n in cents for more in (0, 1)])
+        spellings = ["round(avg(price), 2)", "avg(price)::DECIMAL(10,2)", "round(sum(price) / count(*), 2)",
+                     "round(coalesce(avg(price), 0) * 100) / 100", "round(max(avg(price)) OVER (PARTITION BY n), 2)"]
+        self.assertEqual(self.rows(f"SELECT {', '.join(spellings)} FROM halves GROUP BY n ORDER BY n"),
+                         [(Decimal(n + (n >= 0)) / 100,) * len(spellings) for n in cents])
+        self.assertEqual(self.rows("SELECT round(x, 2) FROM (VALUES (1.00499999999999e0), (123456789012345.5e0)) t(x)"),
+                         [(Decimal("1.0"),), (Decimal("123456789012345.5"),)])
 
     def test_percentiles_print_no_more_digits_than_they_need(self):
         self.send("fares", [json.dumps({"fare": fare, "fee": 7.25, "big": 12345678901.25}) for fare in (882.99, 888, 888)])

@@ -1,5 +1,6 @@
 """A join of captured PostgreSQL tables reaches a table through the SQL sink, and equals PostgreSQL's own answer."""
 
+from decimal import Decimal
 from random import Random
 
 from view_cases import ViewTest
@@ -49,6 +50,36 @@ class CapturedJoin(ViewTest):
         self.assertEqual(types.strip(), "date, numeric, timestamp with time zone")
         database.run("ALTER TABLE orders RENAME total TO amount; UPDATE orders SET amount = amount + 1;")
         self.assertIn("no longer has the column", self.wait_for_state("revenue", "FAILED"))
+
+    def test_a_chain_ranks_an_enum_and_rounds_money_as_postgresql_does(self):
+        database = Postgres()
+        self.addCleanup(database.remove)
+        database.run("CREATE TYPE stage AS ENUM ('new', 'paid', 'done');"
+                     "CREATE TABLE tickets (id int PRIMARY KEY, team int, stage stage NOT NULL, cost numeric(8,2));"
+                     "INSERT INTO tickets VALUES (1, 1, 'new', 141.76), (2, 1, 'done', 141.77), (3, 2, 'paid', 7);")
+        self.worker.create("desk", database.connector("postgres", "desk"))
+        self.addCleanup(lambda: self.worker.ask("DELETE", "/connectors/desk"))
+        wait_until("the snapshot is there", lambda: "desk.public.tickets" in self.topics() and len(
+            self.receive("desk.public.tickets")) == 3, details=lambda: self.task("desk"))
+        self.create("staged", "SELECT * EXCLUDE (stage), stage FROM desk.public.tickets")
+        self.create("teams", "SELECT team, max(stage) AS last, round(avg(cost), 2) AS cost FROM staged GROUP BY team")
+        self.create("stages", "SELECT last, count(*) AS n FROM teams WHERE last > 'new' GROUP BY last")
+        # Its state has ranks, and its input soon lacks the records to compute them again.
+        self.create("furthest", "SELECT max(stage) AS stage FROM topic('desk.public.tickets')")
+        # The connector has then described the table with the earlier labels.
+        database.run("UPDATE tickets SET cost = 1 WHERE id = 3;")
+        self.expect("teams", [(1, "done", Decimal("141.77")), (2, "paid", Decimal("1.0"))])
+        self.expect("stages", [("done", 1), ("paid", 1)])
+        self.expect("furthest", [("done",)])
+        self.pause("furthest")
+        database.run("ALTER TYPE stage ADD VALUE 'approved' AFTER 'paid';")
+        database.run("DELETE FROM tickets WHERE id = 2; INSERT INTO tickets VALUES (4, 2, 'approved', 2);")
+        self.expect("teams", [(1, "new", Decimal("141.76")), (2, "approved", Decimal("1.5"))])
+        self.expect("stages", [("approved", 1)])
+        self.tool("topic", "alter", "desk.public.tickets", "-c", "cleanup.policy=delete")
+        self.tool("topic", "delete-records", "desk.public.tickets", "0:1")
+        self.resume("furthest")
+        self.assertRegex(self.wait_for_state("furthest", "FAILED"), "(?s)new label.*view.discard.history")
 
     def test_a_transaction_enters_whole_across_tables_views_and_restarts(self):
         random, database = Random(1), Postgres()

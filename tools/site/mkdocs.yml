@@ -145,6 +145,7 @@ nav:
       - reference/streams-behaviour.md
       - reference/streams-operation.md
       - reference/streams-python.md
+      - reference/sql.md
       - reference/views.md
       - reference/schema-registry.md
       - Connect worker: reference/connect-worker.md

@@ -394,6 +394,23 @@ class postgres_stream final : public change_reader, private change_position {
     return {};
   }
 
+  /// PostgreSQL doesn't describe a table again after `ALTER TYPE ... ADD VALUE`. SQL ranks an enum by the labels in the
+  /// record's schema, so the schema must have the row's label.
+  result<void> refresh_labels(const postgres_table& table) {
+    const auto& columns = table.captured->columns();
+    for (std::size_t i = 0; i < std::min(columns.size(), message_.new_row.size()); ++i) {
+      const field_type& type = columns[i].converter.type();
+      const tuple_cell& cell = message_.new_row[i];
+      if (type.labels.empty() || type.is_array || cell.held != tuple_cell::state::text) continue;
+      if (std::ranges::contains(type.labels, cell.text)) continue;
+      // The catalog lacks a label that has been renamed since.
+      if (!sought_labels_.emplace(table.described.oid, i, cell.text).second) continue;
+      message_.described = table.described;
+      return handle_relation();
+    }
+    return {};
+  }
+
   static std::optional<std::string> key_column_outside_identity(const postgres_table& table) {
     for (const std::size_t column : table.captured->key_columns()) {
       if (!table.described.columns[column].is_identity) return table.described.columns[column].name;
@@ -430,6 +447,7 @@ class postgres_stream final : public change_reader, private change_position {
     const char operation = "cud"[index];
     begin_change(types[index]);
     MOLDAU_TRY_ASSIGN(postgres_table* const table, find_table(message_.relation_oid));
+    if (table->captured && operation != 'd') MOLDAU_TRY(refresh_labels(*table));
     if (!table->captured) return {};
     const bool may_share_key = table->has_deferrable_key && shared_keys_.note_change(*table, message_);
     if (operation != 'u' && setup_.options.skips(operation) && !table->captured->is_signal_table()) return {};
@@ -648,6 +666,7 @@ class postgres_stream final : public change_reader, private change_position {
   std::optional<std::uint32_t> visible_xid_;
   /// By table and column.
   std::set<std::pair<std::uint32_t, std::size_t>> reported_placeholders_;
+  std::set<std::tuple<std::uint32_t, std::size_t, std::string>> sought_labels_;
 
   steady_time next_table_check_;
   std::string fingerprint_;

@@ -8,6 +8,7 @@
 #include "core/base/assert.hpp"
 #include "sql/engine/planning_types.hpp"
 #include "sql/engine/value_rules.hpp"
+#include "sql/query/enum_labels.hpp"
 
 namespace moldau::sql::duck {
 namespace {
@@ -147,6 +148,28 @@ shared_type find_result_type(const tree& call, const std::vector<traced_value>& 
   return name == "json_extract" || name == "->" ? make_own_json() : nullptr;
 }
 
+bool returns_doubles(std::string_view name, const std::vector<traced_value>& arguments) {
+  static const std::set<std::string_view> of_any = {"+", "-", "*", "/", "//", "%", "greatest", "least"};
+  static const std::set<std::string_view> of_first = {"abs", "round", "sum", "median", "quantile_cont"};
+  if (name == "avg" || name == "mean") return true;
+  if (of_any.contains(name)) return std::ranges::any_of(arguments, has_doubles);
+  return (of_first.contains(name) || passes_first_argument(name)) && has_doubles(arguments[0]);
+}
+
+/// A choice among enums and their labels is an enum. Any other text among them makes it plain text.
+shared_type merge_enums(const std::vector<traced_value>& values, const shared_type& merged) {
+  std::string type;
+  for (const traced_value& value : values) type = merge_enum_types(type, find_enum_type(value));
+  if (type.empty()) return merged;
+  const auto is_label = [&](const traced_value& value) {
+    const tree& literal = string_literal(value.expression);
+    return value.is_null || !find_enum_type(value).empty() || (!literal.is_null() && fits_enum(type, literal.text()));
+  };
+  column out = *merged;
+  set_enum_type(out, std::ranges::all_of(values, is_label) ? type : "");
+  return make_type(std::move(out));
+}
+
 }  // namespace
 
 traced_value merge_values(const std::vector<traced_value>& values) {
@@ -158,8 +181,10 @@ traced_value merge_values(const std::vector<traced_value>& values) {
     if (!out.type || (value.type && out.has(text_content::words)) || has_more_digits) out.type = value.type;
     out.is_null = out.is_null && value.is_null;
     out.is_loose = out.is_loose || value.is_loose;
+    out.is_double = out.is_double || has_doubles(value);
     out.is_record_value = out.is_record_value || value.is_record_value;
   }
+  out.type = merge_enums(values, out.type);
   return out;
 }
 
@@ -254,9 +279,15 @@ traced_value expression_tracer::trace_unnamed(const tree& expression) {
 traced_value expression_tracer::trace_marker(const marker& found) {
   traced_value out = trace(found.operand);
   if (found.name == number_marker) return out;
+  if (found.name == enum_marker) {
+    notes_.is_changed = true;
+    return {syntax_.make(quote_text(find_enum_type(out)))};
+  }
   // The marker stays, because the result may become a view, which is planned again.
   out.expression = syntax_.make(make_marker(found.name, "$1"), {out.expression});
-  if (found.name == cast_marker) return {.expression = out.expression, .is_null = out.is_null, .marked_type = out.type};
+  if (found.name == cast_marker)
+    return {
+        .expression = out.expression, .is_null = out.is_null, .is_double = has_doubles(out), .marked_type = out.type};
   if (found.name == guarded_marker) return {out.expression};
   out.type = make_type({.name = out.type ? out.type->name : "", .content = found.content});
   return out;
@@ -305,7 +336,8 @@ traced_value expression_tracer::trace_cast(const tree& cast) {
       .expression = with(with(cast, "child", operand.expression), "type_expr", erase_loose_type(cast["type_expr"])),
       .type = type,
       .is_null = operand.is_null,
-      .is_loose = is_loose};
+      .is_loose = is_loose,
+      .is_double = target == "double"};
   out.expression = choose(rules_.cast(out.expression, operand), out.expression);
   if (read_marker(cast["child"]).name == cast_marker) return out;
   // The plan also repeats a function's own type as a cast.
@@ -410,6 +442,7 @@ traced_value expression_tracer::trace_function(const tree& expression) {
   if (arguments.empty()) return out;
   out.is_loose = arguments[0].is_loose && (passes_first_argument(name) || name == "greatest" || name == "least") &&
                  !out.is(type_kind::list);
+  out.is_double = returns_doubles(name, arguments);
   out.is_record_value = arguments[0].is_record_value && (name == "lower" || name == "upper");
   if (name == "row") out.members = std::move(arguments);
   return out;

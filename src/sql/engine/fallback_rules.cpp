@@ -7,6 +7,7 @@
 #include <set>
 
 #include "sql/engine/value_rules.hpp"
+#include "sql/query/enum_labels.hpp"
 
 namespace moldau::sql::duck {
 namespace {
@@ -141,6 +142,7 @@ tree fallback_rules::to_time(const traced_value& text) {
 }
 
 std::optional<tree> fallback_rules::sort_key(const traced_value& value) {
+  if (const auto type = find_enum_type(value); !type.empty()) return enum_key(syntax_, value.expression, type);
   if (ranks_as_number(value)) return syntax_.make("moldau_scalar_key(nullif($1, ''))", {value.expression});
   if (has_amounts(value)) return amount_key(syntax_, value.expression, value);
   if (is_extracted(value)) return syntax_.make("moldau_text_key($1)", {value.expression});
@@ -198,6 +200,15 @@ fallback_rules::operands fallback_rules::compare_rows(const traced_value& row, c
   // The `CASE` gives both rows the same types. DuckDB has no `BETWEEN` for rows, so they become bytes.
   return std::pair(syntax_.make("create_sort_key(CASE WHEN true THEN $1 ELSE $2 END, 'ASC NULLS LAST')", rows),
                    syntax_.make("create_sort_key(CASE WHEN true THEN $2 ELSE $1 END, 'ASC NULLS LAST')", rows));
+}
+
+fallback_rules::operands fallback_rules::compare_enum(const traced_value& label, const traced_value& other,
+                                                      bool is_order) {
+  if (!is_order || find_enum_type(label).empty() || other.is_null) return std::nullopt;
+  const std::string type = merge_enum_types(find_enum_type(label), find_enum_type(other));
+  if (const std::string_view literal = string_literal(other.expression).text(); !fits_enum(type, literal))
+    throw error{errc::invalid_request, fmt::format("{}{}", quote_text(literal), unknown_label_text)};
+  return std::pair(enum_key(syntax_, label.expression, type), enum_key(syntax_, other.expression, type));
 }
 
 fallback_rules::operands fallback_rules::compare_json(const traced_value& json, const traced_value& other,
@@ -350,9 +361,10 @@ std::optional<tree> fallback_rules::compare(std::string_view operation, const tr
   const auto make = [&](const tree& first, const tree& second) {
     return with(syntax_.make("$1 = $2", {first, second}), "type", operation);
   };
-  for (const auto rule : {&fallback_rules::compare_rows, &fallback_rules::compare_json, &fallback_rules::compare_dates,
-                          &fallback_rules::compare_amounts, &fallback_rules::check_time_literal,
-                          &fallback_rules::compare_extracted, &fallback_rules::compare_text}) {
+  for (const auto rule :
+       {&fallback_rules::compare_rows, &fallback_rules::compare_enum, &fallback_rules::compare_json,
+        &fallback_rules::compare_dates, &fallback_rules::compare_amounts, &fallback_rules::check_time_literal,
+        &fallback_rules::compare_extracted, &fallback_rules::compare_text}) {
     if (const auto found = (this->*rule)(left, right, is_order)) return make(found->first, found->second);
     if (const auto found = (this->*rule)(right, left, is_order)) return make(found->second, found->first);
   }
@@ -434,6 +446,10 @@ std::optional<tree> fallback_rules::cast(const tree& expression, const traced_va
   if (names_variant(type) && !operand.is(type_kind::text))
     return with(expression, "child", check_nesting(operand.expression));
   const std::string target = fold_case(type["type_name"].text());
+  if (const auto digits = type["children"].items(); target == "decimal" && digits.size() == 2 && has_doubles(operand)) {
+    const tree scale = syntax_.make(std::string(digits[1]["literal"]["text"].text()));
+    return with(expression, "child", restore_tie(syntax_, operand.expression, scale));
+  }
   const traced_value marked{.type = operand.marked_type};
   if (target == "varchar" && is_mixed(marked) && marked.type->content != text_content::unknown && !notes_.names_quotes)
     return syntax_.make("moldau_json_text($1)", {operand.expression});
@@ -491,6 +507,12 @@ tree fallback_rules::round_percentile(const tree& call, const std::vector<traced
 /// For the functions that take no sort key.
 void fallback_rules::check_ranking(std::string_view function, const traced_value& value) {
   if (!value.type) return;
+  if (!find_enum_type(value).empty()) {
+    throw error{errc::invalid_request,
+                fmt::format("{} can't follow the order of an enum; use ORDER BY, as in list(status ORDER BY status), "
+                            "or cast the column to VARCHAR",
+                            function)};
+  }
   if (value.type->number_scale && (function == "median" || is_numeric(value.type->content)))
     notes_.needs_numbers = notes_.needs_numbers || function == "median" || function.starts_with("quantile");
   warn_of_numbers(value);
@@ -519,6 +541,10 @@ std::optional<tree> fallback_rules::call_function(const tree& call, const std::v
   if (name == "max" || name == "min") return find_extreme(call, arguments);
   if (name == "greatest" || name == "least") return choose_extreme(call, arguments);
   if (is_search(name) && first.is_record_value) return search_words(call, arguments);
+  if (name == "round" && has_doubles(first)) {
+    const tree digits = arguments.size() > 1 ? arguments[1].expression : syntax_.make("0");
+    return with_arguments(call, {restore_tie(syntax_, first.expression, digits), digits});
+  }
   if (name == "json_contains") {
     std::vector<tree> checked;
     checked.reserve(arguments.size());

@@ -35,6 +35,7 @@ class fallback_rules {
   using operands = std::optional<std::pair<tree, tree>>;
 
   [[nodiscard]] operands compare_rows(const traced_value& row, const traced_value& other, bool is_order);
+  [[nodiscard]] operands compare_enum(const traced_value& label, const traced_value& other, bool is_order);
   [[nodiscard]] operands compare_json(const traced_value& json, const traced_value& other, bool is_order);
   [[nodiscard]] operands compare_dates(const traced_value& text, const traced_value& other, bool is_order);
   [[nodiscard]] operands compare_amounts(const traced_value& text, const traced_value& other, bool is_order);

@@ -30,6 +30,7 @@ owned_schema bind_statement(duckdb_v2_connection_handle connection, const std::s
 column to_traced_column(std::string_view name, duckdb_v2_logical_type_handle type) {
   column out{.name = std::string(name), .kind = type_kind::boolean};
   const auto id = get(duckdb_v2_logical_type_get_id, type);
+  if (id == DUCKDB_V2_LOGICAL_TYPE_ID_DOUBLE) out.kind = type_kind::float64;
   if (id == DUCKDB_V2_LOGICAL_TYPE_ID_VARCHAR) out.kind = type_kind::text;
   if (view(get(duckdb_v2_logical_type_get_name, type)) == "JSON") out.kind = type_kind::json;
   if (id == DUCKDB_V2_LOGICAL_TYPE_ID_LIST) out.kind = type_kind::list;

@@ -30,6 +30,8 @@ struct traced_value {
   std::optional<table_column> origin = {};
   bool is_null = false;
   bool is_loose = false;
+  /// Whether it is known to be a computed `DOUBLE`.
+  bool is_double = false;
   /// Whether it is a record's `_value`, perhaps in upper or lower case.
   bool is_record_value = false;
   /// The operand of a cast that the binder has added, and that changes the type.

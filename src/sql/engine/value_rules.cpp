@@ -5,6 +5,8 @@
 
 #include <vector>
 
+#include "sql/query/enum_labels.hpp"
+
 namespace moldau::sql::duck {
 namespace {
 
@@ -32,6 +34,29 @@ bool ranks_as_number(const traced_value& value) {
 
 bool has_local_dates(const traced_value& value) {
   return value.has(text_content::month_first_dates) || value.has(text_content::day_first_dates);
+}
+
+bool has_doubles(const traced_value& value) {
+  return value.is_double || value.is(type_kind::float64);
+}
+
+std::string_view find_enum_type(const traced_value& value) {
+  return value.type ? enum_type_of(*value.type) : "";
+}
+
+tree enum_key(syntax_trees& syntax, const tree& text, std::string_view type) {
+  std::vector<std::string> labels = read_enum_labels(type);
+  for (std::string& label : labels) label = quote_text(label);
+  return syntax.make(
+      fmt::format(R"(CASE WHEN $1 IS NOT NULL THEN coalesce(
+      lpad(({})::VARCHAR, 6, '0'), error('"' || left($1, 100) || '"{}')) END)",
+                  make_marker(cast_marker, fmt::format("list_position(['', {}], $1)", fmt::join(labels, ", "))),
+                  unknown_label_text),
+      {text});
+}
+
+tree restore_tie(syntax_trees& syntax, const tree& number, const tree& digits) {
+  return syntax.make("$1 * CASE WHEN abs($1) < pow(10, 14 - $2) THEN 1 + pow(2, -50) ELSE 1 END", {number, digits});
 }
 
 tree normalize_json(syntax_trees& syntax, const tree& json) {

@@ -9,6 +9,7 @@
 #include "core/base/assert.hpp"
 #include "core/values/json.hpp"
 #include "core/values/logical_types.hpp"
+#include "sql/query/enum_labels.hpp"
 
 namespace moldau::sql {
 namespace {
@@ -79,6 +80,15 @@ result<void> check_available(const records::cell& from, const column& wanted) {
           "the row's last update lacks the large value of {}; leave that column out, or set REPLICA IDENTITY FULL on "
           "the source's table and take a new snapshot",
           quote_name(wanted.name)));
+}
+
+/// Whether the value is a label that its enum has got since the sample.
+bool is_new_label(const records::cell& from, const column& wanted) {
+  if (!wanted.default_value.schema) return false;
+  const std::string_view type = enum_type_of(wanted);
+  if (type.empty()) return false;
+  if (from.kind == records::cell_kind::text) return !fits_enum(type, from.text);
+  return from.kind == records::cell_kind::value && !fits_enum(type, from.value.text());
 }
 
 /// Whether the row is older than its column, and has a value that the table may not have.
@@ -204,6 +214,10 @@ result<void> row_decoder::append_row(partition_id partition, const record_view& 
         if (to.type().may_be_backfilled && cell.kind == records::cell_kind::missing)
           backfilled_columns_.insert(to.type().name);
         if (is_from_dropped_column(cell, to.type(), record)) reused_columns_.insert(to.type().name);
+      }
+      if (is_new_label(cell, to.type())) {
+        return refuse_misfit(fmt::format("{} is a new label of the enum in the column {}", shorten(describe_cell(cell)),
+                                         quote_name(to.type().name)));
       }
       const connect::typed_value& fallback = to.type().default_value;
       const bool is_default = has_defaults && cell.kind == records::cell_kind::missing;

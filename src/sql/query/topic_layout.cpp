@@ -4,11 +4,14 @@
 
 #include <algorithm>
 #include <array>
+#include <map>
+#include <ranges>
 #include <set>
 
 #include "core/values/change_event.hpp"
 #include "core/values/field_path.hpp"
 #include "moldau/connect/utf8.hpp"
+#include "sql/query/enum_labels.hpp"
 #include "sql/query/inference.hpp"
 #include "sql/query/latest_rules.hpp"
 #include "sql/query/partition_reader.hpp"
@@ -68,6 +71,51 @@ struct seen_forms {
     if (one.form == records::form::avro || one.form == records::form::protobuf) versioned_ids.insert(*one.schema_id);
   }
   [[nodiscard]] column raw_column() const { return {.kind = has_bytes ? type_kind::bytes : type_kind::text}; }
+};
+
+/// The enums among the fields of the sampled rows.
+class enum_census {
+ public:
+  /// MySQL compares its enums as text, so only PostgreSQL's count, and those that a view passes on.
+  void add(const connect::value& row, bool is_from_postgres) {
+    for (std::size_t i = 0; i < row.items().size(); ++i) {
+      const connect::schema field = row.type().field_type(i);
+      if (!field) continue;
+      const bool is_captured = is_from_postgres && field.name() == "io.debezium.data.Enum";
+      const std::string_view described = is_captured ? field.parameter("allowed").value_or("") : enum_type_of(field);
+      if (described.empty()) continue;
+      seen_enum& seen = enums_[std::string(row.type().field_name(i))];
+      if (described != seen.last_described) {
+        seen.last_described = described;
+        seen.type = merge_enum_types(is_captured ? read_allowed(described) : std::string(described), seen.type);
+      }
+      // The list can't express a label with a comma.
+      seen.is_complete = seen.is_complete && fits_enum(seen.type, row.items()[i].text());
+    }
+  }
+
+  void describe(column& field) const {
+    const auto found = enums_.find(field.field);
+    if (found != enums_.end() && found->second.is_complete) set_enum_type(field, found->second.type);
+  }
+
+ private:
+  struct seen_enum {
+    std::string type;
+    std::string last_described;
+    bool is_complete = true;
+  };
+
+  static std::string read_allowed(std::string_view list) {
+    std::vector<std::string> labels;
+    for (const auto part : std::views::split(list, ',')) {
+      if (std::string label(part.begin(), part.end()); !std::ranges::contains(labels, label))
+        labels.push_back(std::move(label));
+    }
+    return write_enum_type(labels);
+  }
+
+  std::map<std::string, seen_enum> enums_;
 };
 
 /// The topic's subject may have another name, or be forbidden. Returns whether the sampled records are affected.
@@ -184,7 +232,10 @@ class sampler {
     if (has_changes_) add(column_source::operation, "_operation", {});
     if (column row = rows_.to_column(reserved); row.kind == type_kind::structure) {
       versions_.find_histories(row.children);
-      for (column& field : row.children) layout_.add(column_source::field, std::move(field));
+      for (column& field : row.children) {
+        enums_.describe(field);
+        layout_.add(column_source::field, std::move(field));
+      }
     }
     column header = header_forms_.raw_column();
     header.is_header = header_forms_.has_bytes;
@@ -247,6 +298,7 @@ class sampler {
     const auto change = values::read_row(value.content);
     if (!change || !has_fields(change->row.value)) return;
     rows_.add(change->row.schema, change->row.value);
+    enums_.add(change->row.value, content["source"]["connector"].text() == "postgresql");
     if ((has_captured_schema_ || values::is_change_event(content)) &&
         change->operation != values::row_operation::remove)
       versions_.add(content["source"], change->row.value, timestamp_ms);
@@ -265,6 +317,7 @@ class sampler {
   type_inference rows_;
   type_inference scalars_;
   table_versions versions_;
+  enum_census enums_;
   std::set<std::string, std::less<>> schema_names_;
   /// For example, the registry doesn't know the id with which a value begins.
   std::string bytes_reason_;

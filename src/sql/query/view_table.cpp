@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "sql/query/enum_labels.hpp"
 #include "sql/query/inference.hpp"
 #include "sql/records/view_header.hpp"
 
@@ -34,6 +35,8 @@ result<topic_table::definition> resolve_view(topic_table::definition topic, clie
   type_inference row;
   row.add_schema(types->value);
   column fields = row.to_column();
+  for (std::size_t i = 0; i < fields.children.size(); ++i)
+    set_enum_type(fields.children[i], enum_type_of(types->value.field_type(i)));
   for (column& field : fields.children) layout.add(column_source::field, std::move(field));
   if (has_record_column) add_record_column(layout);
   topic.layout = std::make_shared<topic_layout>(std::move(layout));

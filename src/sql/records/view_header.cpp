@@ -28,8 +28,8 @@ value describe_view_type(const connect::schema& type) {
   }
   if (type.name() == connect::decimal_name)
     return fmt::format("decimal({},{})", type.parameter("connect.decimal.precision").value_or("38"), type.scale());
-  // The values are SQL's text, and the name "interval" stands for ISO 8601.
-  if (type.parameter(values::postgres_type_parameter) == "interval") return "string:interval";
+  // An interval's values are SQL's text, and the name "interval" stands for ISO 8601. An enum names its labels.
+  if (const auto own = type.parameter(values::postgres_type_parameter)) return fmt::format("string:{}", *own);
   const std::string_view name = find_json_type_name(type);
   return name.empty() ? "json" : name;
 }

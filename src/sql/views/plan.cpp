@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "sql/query/enum_labels.hpp"
 #include "sql/query/error_text.hpp"
 #include "sql/query/names.hpp"
 #include "sql/views/errors.hpp"
@@ -42,7 +43,7 @@ std::string explain_query(const std::string& query, std::span<const bound_input>
     }
     // This defines the macros that the query calls.
     if (const std::string text = sql::fold_case(query);
-        text.contains("to_char") || text.contains("date_bin") || text.contains("jsonb"))
+        text.contains("to_char") || text.contains("date_bin") || text.contains("initcap") || text.contains("jsonb"))
       static_cast<void>(engine->rewrite(query));
     explained = engine->fetch_texts("EXPLAIN (SQL) " + query);
     if (!explained) continue;
@@ -150,6 +151,35 @@ plan plan_columns(sql::engine& engine, const sql_syntax& syntax, const std::stri
   return out;
 }
 
+/// For each of the result's `names`: its enum type, or an empty text.
+std::vector<std::string> find_enum_types(sql::engine& engine, const sql_syntax& syntax, const std::string& query,
+                                         std::span<const bound_input> inputs, std::span<const std::string> names) {
+  std::vector<std::string> out;
+  const auto has_enum = [](const bound_input& input) {
+    return std::ranges::any_of(input.table->columns(),
+                               [](const sql::column& one) { return !sql::enum_type_of(one).empty(); });
+  };
+  if (std::ranges::any_of(inputs, has_enum)) {
+    const syntax_tree answer = syntax.parse_query(value_or_throw(engine.rewrite(fmt::format(
+        "SELECT CASE WHEN 'moldau:{}' IS NOT NULL THEN COLUMNS(*) END FROM ({}\n)", sql::enum_marker, query))));
+    const syntax_tree& items = answer.at("select_list");
+    for (const syntax_tree& item : items) {
+      // The result lacks a `_value` that would show an excluded field.
+      if (items.size() > names.size() && text_of(item, "alias").starts_with("_value") &&
+          (out.size() >= names.size() || !names[out.size()].starts_with("_value"))) {
+        continue;
+      }
+      std::string& type = out.emplace_back();
+      std::ignore = has_object(item, [&](const syntax_tree& part) {
+        if (sql::is_enum_type(text_of(part, "text"))) type = text_of(part, "text");
+        return false;
+      });
+    }
+  }
+  out.resize(names.size());
+  return out;
+}
+
 plan make_plan(sql::catalog& topics, const std::string& text, const std::string& time_zone,
                const warning_handler& warn) {
   planning_catalog tables(topics);
@@ -176,18 +206,29 @@ plan make_plan(sql::catalog& topics, const std::string& text, const std::string&
     const auto rewritten = engine->rewrite(syntax.print_query(query));
     return rewritten && engine->fetch_texts("DESCRIBE\n" + *rewritten);
   });
+  const std::vector<std::string> enums = find_enum_types(*engine, syntax, syntax.print_query(query), inputs, names);
   query = syntax.parse_query(value_or_throw(engine->rewrite(syntax.print_query(query))));
   inputs = bind_inputs(syntax, tables, query);
   for (bound_input& input : inputs) input = tables.inputs.at(input.input.request.name);
   replace_clock(syntax, query, clock_marker);
 
   const std::string marked = syntax.print_query(query);
-  plan out = plan_columns(*engine, syntax, marked, inputs, names, omitted, time_zone);
+  const auto plan_result = [&] {
+    plan made = plan_columns(*engine, syntax, marked, inputs, names, omitted, time_zone);
+    auto column = made.columns.begin();
+    for (std::size_t i = 0; i < names.size(); ++i) {
+      if (omitted[i]) continue;
+      if (!enums[i].empty() && column->type == "VARCHAR") column->type = enums[i];
+      ++column;
+    }
+    return made;
+  };
+  plan out = plan_result();
   // The `_key` of a star stays if the view then gets a key.
   const auto key = static_cast<std::size_t>(std::ranges::find(names, "_key") - names.begin());
   if (out.key != key_kind::row_id || key == names.size() || !omitted[key]) return out;
   omitted[key] = false;
-  plan keyed = plan_columns(*engine, syntax, marked, inputs, names, omitted, time_zone);
+  plan keyed = plan_result();
   return keyed.key == key_kind::columns ? keyed : out;
 }
 

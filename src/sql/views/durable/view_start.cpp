@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "sql/query/enum_labels.hpp"
 #include "sql/query/partition_reader.hpp"
 #include "sql/query/view_table.hpp"
 #include "sql/records/view_header.hpp"
@@ -20,7 +21,11 @@ namespace {
 
 std::string make_view_header(const std::string& name, const plan& of, std::span<const sql::result_column> outputs) {
   records::view_types types{.name = name, .value = connect::schema::structure()};
-  for (const sql::result_column& column : outputs) types.value = types.value.field(column.name, column.schema);
+  for (std::size_t i = 0; i < outputs.size(); ++i) {
+    const std::string& type = of.columns.at(i).type;
+    types.value =
+        types.value.field(outputs[i].name, sql::is_enum_type(type) ? sql::make_enum_schema(type) : outputs[i].schema);
+  }
   if (of.key != key_kind::none) types.key = connect::schema::structure();
   for (const std::size_t index : of.key_columns)
     types.key = types.key.field(outputs[index].name, outputs[index].schema);
@@ -46,6 +51,7 @@ type_change compare_types(const definition& before, const definition& after) {
       const auto now = std::ranges::find(columns, was.name, &sql::column::name);
       // A star has selected a column that its table has dropped.
       if (now != columns.end() && now->history.presence != was.history.presence) out = type_change::wider;
+      if (now != columns.end() && sql::enum_type_of(*now) != sql::enum_type_of(was)) out = type_change::wider;
       if (now == columns.end() || sql::type_text(*now) == sql::type_text(was)) continue;
       if (count_json_parts(*now) > count_json_parts(was)) return type_change::mixed;
       out = type_change::wider;

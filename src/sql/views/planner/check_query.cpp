@@ -39,6 +39,8 @@ void check_call(const sql_syntax& syntax, const syntax_tree& call) {
   }
   if (name == "age" && call.at("arguments").size() == 1)
     refuse("call age() with one argument", "compare the time with now(), as in born < now() - INTERVAL 18 YEAR");
+  if (is_any_of(name, {"json_agg", "jsonb_agg", "json_group_array"}))
+    refuse(fmt::format("call {}(), which has no order", name), "write to_json(list(x ORDER BY id))");
   if (depends_on_order(name) && call.at("order_bys").at("orders").empty())
     refuse(fmt::format("call {}() without an order", name),
            fmt::format("write {0}(x ORDER BY _timestamp), or {0}(DISTINCT x ORDER BY x)", name));

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <cctype>
 
+#include "sql/query/enum_labels.hpp"
 #include "sql/query/topic_catalog.hpp"
 #include "sql/query/topic_table.hpp"
 #include "sql/query/view_table.hpp"
@@ -84,8 +85,20 @@ std::string describe_key(const plan& of) {
   if (of.key == key_kind::none) return "none";
   if (of.key == key_kind::row_id) return "a row id";
   std::vector<std::string> parts;
-  for (const std::size_t index : of.key_columns) parts.push_back(of.columns[index].name + " " + of.columns[index].type);
+  for (const std::size_t index : of.key_columns) {
+    const auto& [name, type] = of.columns[index];
+    parts.push_back(name + " " + (sql::is_enum_type(type) ? "VARCHAR" : type));
+  }
   return fmt::format("({})", fmt::join(parts, ", "));
+}
+
+/// A new label builds a view again. That is needless unless the view ranks an enum, or passes one on.
+std::shared_ptr<const sql::topic_layout> drop_unused_labels(const plan& of, sql::topic_layout layout) {
+  if (!of.operators.contains(sql::unknown_label_text) &&
+      std::ranges::none_of(of.columns, sql::is_enum_type, &view_column::type)) {
+    for (sql::column& one : layout.columns) sql::set_enum_type(one, "");
+  }
+  return std::make_shared<sql::topic_layout>(std::move(layout));
 }
 
 bool is_in_coalesce(const std::string& query, std::string_view name) {
@@ -176,8 +189,8 @@ result<definition> define_view(sql::read_options options, client::admin& admin, 
       return fail(errc::unknown_topic_or_partition, explain_missing_columns(topic));
     const std::string& name = topic.ranges.front().partition.topic;
     MOLDAU_TRY_ASSIGN(const auto described, describe_topic(admin, name));
-    out.inputs.push_back(
-        {name, described ? described->id : topic_id(), topic.layout, !topic.layout->view_header.empty()});
+    out.inputs.push_back({name, described ? described->id : topic_id(), drop_unused_labels(out.plan, *topic.layout),
+                          !topic.layout->view_header.empty()});
     for (const sql::offset_range& range : topic.ranges) {
       out.begins[range.partition] = range.begin;
       out.ends[range.partition] = range.end;

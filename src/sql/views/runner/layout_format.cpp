@@ -9,6 +9,7 @@
 #include "core/values/base64.hpp"
 #include "core/values/json.hpp"
 #include "core/values/logical_types.hpp"
+#include "sql/query/enum_labels.hpp"
 #include "sql/query/inference.hpp"
 #include "sql/records/schema_history.hpp"
 
@@ -79,6 +80,7 @@ json write_column(const sql::column& from) {
               {"content", std::to_underlying(content)},
               {"other_fields", history.other_fields},
               {"presence", std::to_underlying(history.presence)}};
+  if (const std::string_view type = sql::enum_type_of(from); !type.empty()) out["enum"] = type;
   for (const sql::column& child : children) out["children"].push_back(write_column(child));
   return out;
 }
@@ -97,6 +99,7 @@ sql::column read_column(const json& from) {
                               .presence = from.at("presence").get<sql::column_presence>()}};
   for (const json& child : from.at("children")) out.children.push_back(read_column(child));
   out.default_value = read_default(from.at("default"), out.kind);
+  sql::set_enum_type(out, from.value("enum", ""));
   return out;
 }
 

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "sql/query/enum_labels.hpp"
 #include "sql/query/partition_reader.hpp"
 #include "sql/query/view_status.hpp"
 #include "sql/views/lineage.hpp"
@@ -127,6 +128,25 @@ bool is_same_input(const definition& before, const definition& after, std::size_
   });
 }
 
+/// Whether a state of the earlier definition may hold ranks of an enum's labels that are wrong for the later one.
+bool has_other_ranks(const definition& before, const definition& after) {
+  const bool ranks = after.plan.operators.contains(sql::unknown_label_text);
+  // A view of tables computes all of its state again from their rows.
+  if (!ranks || !std::ranges::contains(after.plan.inputs, input_mode::records, &view_input::mode)) return false;
+  for (std::size_t i = 0; i < before.inputs.size(); ++i) {
+    const std::vector<sql::column>& columns = after.inputs[i].layout->columns;
+    for (const std::size_t used : before.plan.inputs[i].columns) {
+      const sql::column& was = before.inputs[i].layout->columns[used];
+      const auto now = std::ranges::find(columns, was.name, &sql::column::name);
+      if (now == columns.end()) continue;
+      const std::vector<std::string> known = sql::read_enum_labels(sql::enum_type_of(was));
+      // A label at the end moves no other.
+      if (std::ranges::mismatch(known, sql::read_enum_labels(sql::enum_type_of(*now))).in1 != known.end()) return true;
+    }
+  }
+  return false;
+}
+
 std::optional<state_transfer> match_definitions(const definition& before, const definition& after) {
   view_query settings = after.query;
   settings.text = before.query.text;
@@ -138,6 +158,7 @@ std::optional<state_transfer> match_definitions(const definition& before, const 
   for (std::size_t i = 0; i < before.inputs.size(); ++i) {
     if (!is_same_input(before, after, i)) return std::nullopt;
   }
+  if (has_other_ranks(before, after)) return std::nullopt;
   return plan_transfer(name_input_columns(before), name_input_columns(after), before.query.text == after.query.text);
 }
 

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "sql/query/enum_labels.hpp"
 #include "sql/query/inference.hpp"
 
 namespace moldau::views {
@@ -16,9 +17,7 @@ int count_whole_digits(const sql::column& of) {
   return of.kind == sql::type_kind::decimal ? of.precision - of.scale : integer_digits;
 }
 
-}  // namespace
-
-sql::column widen_column(const sql::column& before, const sql::column& sampled) {
+sql::column widen_type(const sql::column& before, const sql::column& sampled) {
   using enum sql::type_kind;
   if (before.is_declared || has_only_nulls(sampled)) return before;
   sql::column out = has_only_nulls(before) ? sampled : before;
@@ -45,6 +44,17 @@ sql::column widen_column(const sql::column& before, const sql::column& sampled) 
       out.children.emplace_back(child).name = names.add(child.field);
     }
   }
+  return out;
+}
+
+}  // namespace
+
+sql::column widen_column(const sql::column& before, const sql::column& sampled) {
+  sql::column out = widen_type(before, sampled);
+  const std::string_view known = sql::enum_type_of(before);
+  const std::string_view now = sql::enum_type_of(sampled);
+  // A state that was computed from plain text goes on with plain text.
+  sql::set_enum_type(out, known.empty() || now.empty() ? "" : sql::merge_enum_types(now, known));
   return out;
 }
 
