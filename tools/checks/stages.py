@@ -8,8 +8,8 @@ from .manifest import OPTIMISED, Test
 from .selection import Refused, is_quick, select
 
 CI_LIST = "tests/ci.list"
-# Building the released commits takes longer than CI may, and so does Kafka's whole suite. CI runs a sample of that.
-RELEASE_ONLY_PARTS = {"kafka_suite", "upgrade"}
+# Kafka's whole suite takes longer than CI may. CI runs a sample of it.
+RELEASE_ONLY_PARTS = {"kafka_suite"}
 TEST, CI, RELEASE = "./dev test", ".ci/run", "./dev release"
 
 
