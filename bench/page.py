@@ -11,7 +11,7 @@ The page says what to measure. A comment in each line names the bench's row, and
 
 A peer's figure may follow its name and a colon. A picture directly above a table is that table's chart.
 docs/internals/benchmarks.md has each section's command, in lines such as
-"| One node; An idle node | `./dev bench broker` |".
+"| The brokers alone; Default clients | `./dev bench cluster` |".
 """
 
 import dataclasses
