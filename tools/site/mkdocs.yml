@@ -158,6 +158,10 @@ nav:
       - reference/commands.md
       - reference/metrics.md
       - Operations:
+          - reference/install.md
+          - reference/cluster.md
+          - reference/containers.md
+          - reference/http.md
           - reference/security.md
           - reference/migration.md
           - reference/backup.md
