@@ -58,7 +58,6 @@ nav:
           - guide/connect/registry-converters.md
           - guide/connect/files.md
           - guide/connect/sql.md
-          - guide/connect/sql-parameters.md
           - guide/connect/cdc.md
           - guide/connect/cdc-postgres.md
           - guide/connect/cdc-mysql.md
@@ -141,6 +140,7 @@ nav:
       - reference/topic.md
       - reference/group.md
       - reference/client.md
+      - reference/client-behaviour.md
       - reference/streams.md
       - reference/streams-behaviour.md
       - reference/streams-operation.md
@@ -150,6 +150,7 @@ nav:
       - Connect worker: reference/connect-worker.md
       - Connectors: [CONNECTORS]
       - reference/sql-connectors.md
+      - reference/sql-parameters.md
       - reference/change-capture.md
       - reference/sinks.md
       - reference/connect-behaviour.md

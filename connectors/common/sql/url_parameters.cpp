@@ -6,7 +6,7 @@ namespace moldau::connectors::sql {
 
 namespace {
 
-// A test compares these tables with docs/guide/connect/sql-parameters.md.
+// A test compares these tables with docs/reference/sql-parameters.md.
 constexpr parameter_rule postgres_rules[] = {
     {treatment::honoured, "user password", "", "Used unless connection.user and connection.password are set"},
     {treatment::honoured, "ssl", "true false require", "true means sslmode=verify-full, and require sslmode=require"},

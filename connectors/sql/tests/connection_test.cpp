@@ -55,9 +55,9 @@ TEST(SqlParameters, HarmlessLeftoversAreAccepted) {
   EXPECT_FALSE(parse_url("jdbc:postgresql://h/d?useSSL=true"));
 }
 
-TEST(SqlParameters, TheGuideListsTheSameTable) {
+TEST(SqlParameters, TheReferenceListsTheSameTable) {
   std::stringstream page;
-  page << std::ifstream(std::filesystem::path(__FILE__).parent_path() / "../../../docs/guide/connect/sql-parameters.md")
+  page << std::ifstream(std::filesystem::path(__FILE__).parent_path() / "../../../docs/reference/sql-parameters.md")
               .rdbuf();
   constexpr const char* treatments[] = {"honoured", "ignored", "refused"};
   for (const auto& [kind, prefix] : url_prefixes) {
