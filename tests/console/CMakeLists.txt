@@ -10,5 +10,5 @@ moldau_test(console.browser KIND demo SLOW PROGRAM NEEDS demo sql_engine moldau-
                      test_record_editing test_overview test_mirror_page test_sql_page test_current_results)
 moldau_test(console.actions KIND demo SLOW PROGRAM NEEDS sql_engine PACKAGES test_browser REQUIRES console_tools
             UNITTEST test_actions test_logins)
-moldau_test(console.integrations KIND demo SLOW PROGRAM NEEDS sql_engine moldau-view PACKAGES test_browser REQUIRES console_tools
-            UNITTEST test_spring test_offline_partitions test_connector_forms)
+moldau_test(console.integrations KIND demo SLOW PROGRAM NEEDS sql_engine moldau-view connectors PACKAGES test_browser
+            REQUIRES console_tools UNITTEST test_spring test_offline_partitions test_connector_forms)

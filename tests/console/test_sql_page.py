@@ -84,6 +84,12 @@ class SqlPageTest(BrowserTest):
         expect(self.rows("Flows", "sql-visits").locator("td").last).to_have_text("0")
         wait_until("the live query ends", lambda: not child_processes(self.cluster.console.process.pid), TIMEOUT_SECONDS)
 
+        for topic, verb in (("sql-visits", "reads"), ("sql-pages", "writes")):
+            self.open("topic", name=topic)
+            self.button("Delete").click()
+            expect(self.dialog()).to_contain_text(f"The view sql-pages {verb} it.")
+            self.button("Cancel").click()
+
         self.open("sql")
         self.run_query('DROP MATERIALIZED VIEW "sql-pages" DELETE TOPIC')
         self.field("Name to confirm").fill("sql-pages")

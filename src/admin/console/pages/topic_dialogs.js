@@ -96,6 +96,24 @@ function unreadRecords({ groups }) {
   return behind.length > 0 && html`<div><p>These groups haven't read all of them:</p><ul>${behind.map(item)}</ul></div>`;
 }
 
+/**
+ * Lists the views and connectors that read or write the topic. The list of groups has no views and no writers.
+ * @param {{ name: string }} props
+ */
+function TopicUsers({ name }) {
+  const focus = `topic:${name}`;
+  const { nodes = [], edges = [] } = useResource("pipeline", { focus, limit: 2000 }).data ?? {};
+  const items = nodes
+    .filter((node) => ["view", "source", "sink"].includes(node.kind))
+    .flatMap((node) => {
+      const reads = edges.some((edge) => edge.from === focus && edge.to === node.id);
+      if (!reads && !edges.some((edge) => edge.from === node.id && edge.to === focus)) return [];
+      const kind = node.kind === "view" ? "view" : "connector";
+      return [html`<li>The ${kind} <bdi>${visible(node.name)}</bdi> ${reads ? "reads" : "writes"} it.</li>`];
+    });
+  return items.length > 0 ? html`<div><p>The topic is in use:</p><ul>${items}</ul></div>` : null;
+}
+
 /** @param {{ topic: Topic, close: () => void }} props */
 export function EmptyTopicDialog({ topic, close }) {
   const { name } = topic;
@@ -122,6 +140,7 @@ export function DeleteTopicDialog({ topic, close }) {
       "its settings and the offsets of all groups in it.",
     ]),
     unreadRecords(topic),
+    h(TopicUsers, { name }),
   ]);
   const send = async () => {
     await post("topic/delete", { name, id: preview.data?.id, confirm: name });
