@@ -162,7 +162,12 @@ result<void> log_set::read_file(log& owner, followed_file& file, std::size_t& li
   if (const std::string warning = reader_.take_warning(); !warning.empty()) report(path + ": " + warning);
   if (is_at_start && file.csv && file.csv->layout().title_lines > 0) {
     context_->log(connect::severity::info,
-                  file.path + ": skipped a title of " + std::to_string(file.csv->layout().title_lines) + " lines");
+                  file.path + ": skipped the title above line " + std::to_string(file.csv->layout().title_lines + 1));
+  }
+  if (is_at_start && file.csv && file.csv->layout().units_line > 0) {
+    context_->log(connect::severity::warning,
+                  file.path + ": skipped line " + std::to_string(file.csv->layout().units_line) +
+                      ", which has units or dashes. To read it as data, set csv.header=true");
   }
   if (outcome == line_reader::outcome::batch_full) return {};
   if (outcome == line_reader::outcome::replaced) {

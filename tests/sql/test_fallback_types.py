@@ -466,6 +466,9 @@ class FallbackTypes(SqlTest):
             (SALES.replace("1300.00", '"1,300.00"'), ""),
             (SALES.replace(",", ";").replace(".", ",").replace("1300", "1.300"), ""),
             (SALES + "Total,,1319.75,\n", "line 5"),
+            (SALES + ",,1319.75,\n", "line 5"),
+            (SALES.replace("\n", "\n,,EUR,\n", 1), "line 2"),
+            ("Account:,Main\nPeriod:,May\n\n" + SALES, "line 4"),
         ):
             with self.subTest(content):
                 (self.folder / "saved.csv").write_bytes(content.encode())
@@ -478,6 +481,22 @@ class FallbackTypes(SqlTest):
         self.assertEqual(self.rows("FROM 'saved.csv'"), [(0, 'a\r\n,,\n"b"', 1), (1, "5 in", None)])
         (self.folder / "saved.csv").write_text("Sales,,,\n" + SALES + "4,Dana\n")
         self.assertRegex(self.refusal("FROM 'saved.csv'"), "'saved.csv' can't be read.*line 6")
+
+    def test_years_in_a_csv_header_are_names(self):
+        (self.folder / "years.csv").write_text("name,2024,2025\nAnna,1,2\nBob,3,4\n")
+        for source in ("'years.csv'", "read_csv('years.csv')"):
+            self.assertEqual(self.rows(f'SELECT count(*), sum("2025") FROM {source}'), [(2, 6)])
+        (self.folder / "years.csv").write_text("name,2024\nAnna,1\nBob,3\n")
+        self.assertIn("header = true", self.refusal("FROM 'years.csv'"))
+
+    def test_the_remedies_for_a_footer_and_for_an_unclear_point_work(self):
+        def apply_remedies(content):
+            (self.folder / "unclear.csv").write_text(content)
+            calls = re.findall(r"read_csv\(.*", self.refusal("FROM 'unclear.csv'"))
+            return [self.rows(f"SELECT sum(amount) FROM {call.replace('COLUMN', 'amount')}")[0][0] for call in calls]
+
+        self.assertEqual(apply_remedies(SALES + "\nPrinted today\n"), [Decimal("1319.75")])
+        self.assertEqual(apply_remedies("name;amount\nAnna;12\nBob;1.300\n"), [1312, Decimal("13.3")])
 
     def test_no_setting_shows_the_environment(self):
         self.environment = {

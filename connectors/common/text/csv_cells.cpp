@@ -6,8 +6,6 @@
 namespace moldau::connectors {
 namespace {
 
-constexpr std::size_t number_bytes_max = 80;
-
 std::string excerpt_of(std::string_view line) {
   std::size_t size = std::min<std::size_t>(line.size(), 40);
   while (size > 0 && size < line.size() && (static_cast<unsigned char>(line[size]) & 0xc0U) == 0x80U) --size;
@@ -91,44 +89,6 @@ class cell_splitter {
 bool csv_cell::is_number() const {
   return text.find_first_of("0123456789") != std::string::npos &&
          text.find_first_not_of("0123456789.,:/+- ") == std::string::npos;
-}
-
-bool is_totals_row(const csv_cells& row) {
-  static constexpr std::string_view words[] = {"total", "totals", "grand total", "subtotal", "sum", "summe", "gesamt"};
-  const auto is_filled = [](const csv_cell& cell) { return !connect::detail::trim(cell.text).empty(); };
-  const auto label = std::ranges::find_if(row.cells, is_filled);
-  if (label == row.cells.end()) return false;
-  const std::string_view word = connect::detail::trim(std::string_view(label->text).substr(0, label->text.rfind(':')));
-  const auto is_word = [&](std::string_view one) { return connect::detail::equals_without_case(word, one); };
-  const auto has_digit = [](const csv_cell& cell) {
-    return cell.text.find_first_of("0123456789") != std::string::npos;
-  };
-  return std::ranges::any_of(words, is_word) && std::any_of(label + 1, row.cells.end(), has_digit) &&
-         std::all_of(label + 1, row.cells.end(),
-                     [&](const csv_cell& cell) { return has_digit(cell) || !is_filled(cell); });
-}
-
-std::optional<std::string> plain_number(std::string_view text, char decimal_separator) {
-  if (text.size() > number_bytes_max) return std::nullopt;
-  std::string out(text.substr(0, text.starts_with('-') ? 1 : 0));
-  text.remove_prefix(out.size());
-  const char grouping = decimal_separator == '.' ? ',' : '.';
-  // Spaces separate thousands too, also those that don't break.
-  std::string grouped(text);
-  for (const std::string_view space : {" ", "\u00a0", "\u202f"}) {
-    for (std::size_t at = 0; (at = grouped.find(space)) != std::string::npos;)
-      grouped.replace(at, space.size(), 1, grouping);
-  }
-  text = grouped;
-  const std::size_t point = std::min(text.find(decimal_separator), text.size());
-  const bool has_groups = text.contains(grouping);
-  if (point == 0 || point + 1 == text.size() || (has_groups && (text[0] == '0' || point % 4 == 0))) return std::nullopt;
-  for (std::size_t i = 0; i < text.size(); ++i) {
-    const bool ends_group = has_groups && i < point && (point - i) % 4 == 0;
-    if (ends_group ? text[i] != grouping : i != point && (text[i] < '0' || text[i] > '9')) return std::nullopt;
-    if (!ends_group) out += i == point ? '.' : text[i];
-  }
-  return out;
 }
 
 bool csv_cells::is_blank() const {

@@ -15,6 +15,8 @@ struct csv_cell {
   std::string text;
   bool is_quoted = false;
 
+  [[nodiscard]] std::string_view trimmed() const { return connect::detail::trim(text); }
+  [[nodiscard]] bool is_filled() const { return !trimmed().empty(); }
   /// It is a number, date or time.
   [[nodiscard]] bool is_number() const;
 };
@@ -34,12 +36,6 @@ struct csv_cells {
   /// The row holds nothing but delimiters and spaces.
   [[nodiscard]] bool is_blank() const;
 };
-
-/// Whether the row has a word such as "Total", and after it only numbers.
-[[nodiscard]] bool is_totals_row(const csv_cells& row);
-
-/// The number with a point and without separators of thousands, if `text` is one with that decimal separator.
-[[nodiscard]] std::optional<std::string> plain_number(std::string_view text, char decimal_separator);
 
 /// Splits the row that begins at `bytes[from]` into cells, as in RFC 4180. Returns nothing if its end is missing.
 [[nodiscard]] std::optional<csv_cells> split_csv_row(const csv_options& options, char delimiter, line_splitter& lines,

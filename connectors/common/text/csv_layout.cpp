@@ -11,8 +11,6 @@
 namespace moldau::connectors {
 namespace {
 
-using connect::detail::trim;
-
 constexpr std::size_t sampled_rows_max = 200;
 constexpr std::size_t columns_max = 20'000;
 
@@ -22,14 +20,15 @@ struct sampled_row {
   std::size_t line_number = 0;
   std::size_t end_offset = 0;
   bool follows_blank_row = false;
+  /// See `count_periods`. Two of them are names, not numbers.
+  std::size_t periods = 0;
 
   [[nodiscard]] std::size_t width() const { return row.cells.size(); }
   [[nodiscard]] std::size_t filled_cells() const {
     if (!row.problem.empty()) return 1;
-    return static_cast<std::size_t>(
-        std::ranges::count_if(row.cells, [](const csv_cell& cell) { return !trim(cell.text).empty(); }));
+    return static_cast<std::size_t>(std::ranges::count_if(row.cells, &csv_cell::is_filled));
   }
-  [[nodiscard]] bool has_number() const { return std::ranges::any_of(row.cells, &csv_cell::is_number); }
+  [[nodiscard]] bool has_number() const { return periods < 2 && std::ranges::any_of(row.cells, &csv_cell::is_number); }
   [[nodiscard]] std::string name() const { return "line " + std::to_string(line_number) + " (" + row.excerpt + ")"; }
 };
 
@@ -38,11 +37,16 @@ struct delimiter_trial {
   char delimiter = ',';
   /// Without blank rows and the title.
   std::vector<sampled_row> rows;
+  bool has_more_rows = false;
   std::size_t title_lines = 0;
   /// The rows of data that are as wide as the first row, up to the first that isn't.
   std::size_t fitting_rows = 0;
   std::string problem;
 
+  void skip_title(std::vector<sampled_row>::iterator header) {
+    title_lines = header->line_number - 1;
+    rows.erase(rows.begin(), header);
+  }
   [[nodiscard]] bool splits() const { return !rows.empty() && rows.front().row.problem.empty() && width() > 1; }
   [[nodiscard]] std::size_t width() const { return rows.empty() ? 0 : rows.front().width(); }
   [[nodiscard]] auto rank() const {
@@ -59,6 +63,29 @@ struct file_start {
   std::size_t line_number = 1;
 };
 
+/// A year, or a month or day with its year.
+bool is_period(const csv_cell& cell) {
+  const std::string_view text = cell.trimmed();
+  const bool ends_with_year = text.contains('/') || std::ranges::count(text, '.') == 2;
+  const std::string_view year =
+      ends_with_year ? text.substr(text.find_last_of("/.") + 1) : text.substr(0, text.find('-'));
+  return cell.is_number() && year.size() == 4 && (year.starts_with("19") || year.starts_with("20")) &&
+         year.find_first_not_of("0123456789") == std::string_view::npos;
+}
+
+/// Counts the numbers of a row such as `name,2024,2025`: all are periods, and most numbers below them are not.
+std::size_t count_periods(const csv_cells& row, const csv_cells& below) {
+  std::size_t periods = 0;
+  int others_lead = 0;
+  for (std::size_t i = 0; i < row.cells.size(); ++i) {
+    if (!row.cells[i].is_number()) continue;
+    if (!is_period(row.cells[i])) return 0;
+    ++periods;
+    if (i < below.cells.size() && below.cells[i].is_number()) others_lead += is_period(below.cells[i]) ? -1 : 1;
+  }
+  return others_lead > 0 ? periods : 0;
+}
+
 std::vector<sampled_row> sample_rows(file_start from, char delimiter) {
   std::vector<sampled_row> out;
   bool follows_blank_row = false;
@@ -68,6 +95,7 @@ std::vector<sampled_row> sample_rows(file_start from, char delimiter) {
     from.offset += row->size_bytes;
     const std::size_t line_number = std::exchange(from.line_number, from.line_number + row->line_count);
     const bool is_blank = row->is_blank();
+    if (!is_blank && !out.empty()) out.back().periods = count_periods(out.back().row, *row);
     if (!is_blank) out.push_back({*std::move(row), line_number, from.offset, follows_blank_row});
     follows_blank_row = is_blank;
   }
@@ -82,14 +110,47 @@ bool remove_certain_title(delimiter_trial& trial) {
     const std::size_t names = header->filled_cells();
     if (most_above > 0 && names >= (most_above == 1 ? 2 : most_above + 2) && !header->has_number() &&
         header[1].width() == header->width() && (header[1].has_number() || (names > 2 && trial.rows[0].width() == 1))) {
-      trial.title_lines = header->line_number - 1;
-      trial.rows.erase(trial.rows.begin(), header);
+      trial.skip_title(header);
       return true;
     }
     if (names > 1 && names == header->width() && header[1].width() == names) break;
     most_above = std::max(most_above, names);
   }
   return false;
+}
+
+/// The last comment may be the header, unless another row of names follows it.
+bool remove_comments(delimiter_trial& trial) {
+  const auto header =
+      std::ranges::find_if(trial.rows, [](const sampled_row& one) { return !one.row.excerpt.starts_with("# "); });
+  if (header == trial.rows.begin() || trial.rows.end() - header < 2 || header->has_number() ||
+      header->filled_cells() < 2 || !header[1].has_number() || header[1].width() != header->width()) {
+    return false;
+  }
+  trial.skip_title(header);
+  return true;
+}
+
+/// A bank's export begins with pairs such as "Account:;1234", an empty row, and then the table.
+bool remove_pairs(delimiter_trial& trial) {
+  const auto header = std::ranges::find_if(trial.rows, [](const sampled_row& one) { return one.filled_cells() > 2; });
+  const auto is_pair = [](const sampled_row& one) { return one.filled_cells() == 2; };
+  if (trial.rows.end() - header < 2 || std::none_of(trial.rows.begin(), header, is_pair) ||
+      !header->follows_blank_row || header[1].follows_blank_row || header[1].width() != header->width()) {
+    return false;
+  }
+  // Without a colon, a date or an account's number, the first pair could be the header of another table.
+  const sampled_row& first = trial.rows.front();
+  const auto is_fact = [](const csv_cell& cell) {
+    return cell.text.contains(':') ||
+           std::ranges::count_if(cell.text, [](char letter) { return letter >= '0' && letter <= '9'; }) > 5;
+  };
+  if (header->has_number() || (is_pair(first) && std::ranges::none_of(first.row.cells, is_fact))) {
+    trial.problem = "a second table begins at " + header->name() +
+                    ". If that is the header, set csv.skip.lines=" + std::to_string(header->line_number - 1);
+  }
+  trial.skip_title(header);
+  return true;
 }
 
 /// Other rows of one cell above the header are a title if an empty row ends them, or if a spreadsheet has padded the
@@ -101,14 +162,14 @@ void remove_title(delimiter_trial& trial) {
     // Two such rows could be a header with one name and a row of data.
     const bool is_padded =
         header->width() > 2 && header == trial.rows.begin() + 1 && trial.rows.front().width() == header->width();
-    trial.title_lines = header->line_number - 1;
     if (!header->follows_blank_row && !is_padded) {
-      trial.problem = trial.rows.front().name() + " has one value and " + header->name() + " has " +
-                      std::to_string(header->filled_cells()) +
-                      ". If the file begins with a title, set csv.skip.lines=" + std::to_string(trial.title_lines) +
-                      ". If it has one column, set csv.delimiter to its delimiter";
+      trial.problem =
+          trial.rows.front().name() + " has one value and " + header->name() + " has " +
+          std::to_string(header->filled_cells()) +
+          ". If the file begins with a title, set csv.skip.lines=" + std::to_string(header->line_number - 1) +
+          ". If it has one column, set csv.delimiter to its delimiter";
     }
-    trial.rows.erase(trial.rows.begin(), header);
+    trial.skip_title(header);
   }
   const std::span<const sampled_row> rows = trial.rows;
   const bool is_double_spaced = rows.size() > 2 && rows[2].follows_blank_row;
@@ -122,18 +183,14 @@ void remove_title(delimiter_trial& trial) {
 delimiter_trial try_delimiter(const file_start& from, char delimiter) {
   const bool has_header = from.options.has_header.value_or(true);
   delimiter_trial trial{.delimiter = delimiter, .rows = sample_rows(from, delimiter)};
-  if (has_header && !from.options.skipped_lines && !remove_certain_title(trial)) remove_title(trial);
+  trial.has_more_rows = trial.rows.size() == sampled_rows_max;
+  if (has_header && !from.options.skipped_lines && !remove_comments(trial) && !remove_certain_title(trial) &&
+      !remove_pairs(trial)) {
+    remove_title(trial);
+  }
   for (std::size_t i = has_header ? 1 : 0; i < trial.rows.size(); ++i) {
     if (!trial.rows[i].row.problem.empty() || trial.rows[i].width() != trial.width()) break;
     ++trial.fitting_rows;
-  }
-  // A bank's export begins with pairs such as "Account;1234", an empty row, and then the table.
-  const std::span<const sampled_row> rest =
-      std::span(trial.rows).subspan(std::min(trial.fitting_rows + 1, trial.rows.size()));
-  if (has_header && !from.options.skipped_lines && trial.problem.empty() && trial.fitting_rows > 0 && rest.size() > 1 &&
-      rest[0].follows_blank_row && rest[0].filled_cells() > trial.width() && rest[1].width() == rest[0].width()) {
-    trial.problem = "a second table begins at " + rest[0].name() +
-                    ". If that is the header, set csv.skip.lines=" + std::to_string(rest[0].line_number - 1);
   }
   return trial;
 }
@@ -162,13 +219,14 @@ result<delimiter_trial> choose_delimiter(const file_start& from, std::optional<c
 result<std::vector<std::string>> names_in_header(std::span<const sampled_row> rows, const csv_options& options) {
   const sampled_row& header = rows.front();
   if (!options.has_header && header.has_number()) {
-    return connect::fatal(header.name() + " looks like data, not like a header. Set csv.header to true or false, or " +
-                          "csv.skip.lines to the number of lines above the header");
+    return connect::fatal(
+        header.name() + (header.periods > 0 ? " could be a header or data" : " looks like data, not like a header") +
+        ". Set csv.header to true or false, or csv.skip.lines to the number of lines above the header");
   }
   std::vector<std::string> names;
-  for (const csv_cell& cell : header.row.cells) names.emplace_back(trim(cell.text));
+  for (const csv_cell& cell : header.row.cells) names.emplace_back(cell.trimmed());
   const auto fills_last = [&](const sampled_row& one) {
-    return one.width() >= names.size() && !trim(one.row.cells[names.size() - 1].text).empty();
+    return one.width() >= names.size() && one.row.cells[names.size() - 1].is_filled();
   };
   while (names.size() > std::max<std::size_t>(options.columns.size(), 1) && std::ranges::none_of(rows, fills_last))
     names.pop_back();
@@ -183,27 +241,34 @@ bool has_space_after_delimiters(const sampled_row& one) {
          });
 }
 
-csv_column describe_column(std::span<const sampled_row> rows, std::size_t index, char delimiter) {
-  csv_column out;
-  bool has_cells = false;
-  for (const sampled_row& one : rows) {
-    if (index >= one.width() || is_totals_row(one.row)) continue;
-    has_cells = true;
-    const std::string_view text = trim(one.row.cells[index].text);
-    const bool fits_point = plain_number(text, '.').has_value();
-    // Between commas, "1,2" is rather a list. 10.200.100.100 is rather an address.
-    const bool fits_comma =
-        plain_number(text, ',') &&
-        (fits_point || (text.contains(',') && (delimiter != ',' || text.rfind(',') + 3 == text.size())) ||
-         (delimiter == ';' && std::ranges::count(text, '.') == 2));
-    out.has_empty_cells |= text.empty();
-    out.has_text |= !text.empty() && !fits_point && !fits_comma;
-    if (fits_point == fits_comma) continue;
-    const char separator = fits_point ? '.' : ',';
-    out.has_text |= out.decimal_separator != 0 && out.decimal_separator != separator;
-    out.decimal_separator = separator;
+/// Instruments write units below the header, and database tools write dashes. `rows` begins with the row in question.
+bool is_units_row(std::span<const sampled_row> rows) {
+  const auto is_missing = [](const csv_cell& cell) {
+    static constexpr std::string_view words[] = {"", "-", "?", "na", "n/a", "#n/a", "nan", "null", "none", "\\N"};
+    return std::ranges::any_of(
+        words, [&](std::string_view word) { return connect::detail::equals_without_case(cell.trimmed(), word); });
+  };
+  const auto has_only_numbers = [&](std::size_t index) {
+    bool has_number = false;
+    for (const sampled_row& one : rows.subspan(1)) {
+      if (index >= one.width() || is_missing(one.row.cells[index])) continue;
+      // A cell that begins with a digit may be 1e-5 or 2026-01-31T12:00Z.
+      if (one.row.cells[index].text.find_first_not_of(" +-.") != one.row.cells[index].text.find_first_of("0123456789"))
+        return false;
+      has_number = true;
+    }
+    return has_number;
+  };
+  if (rows.size() < 2 || rows[0].width() != rows[1].width() || rows[0].has_number()) return false;
+  bool has_unit = false;
+  for (std::size_t i = 0; i < rows[0].width(); ++i) {
+    const std::string_view text = rows[0].row.cells[i].trimmed();
+    if (text.empty() || text == "-" || text == "[-]" || text == "(-)") continue;
+    const bool is_dashes = text.find_first_not_of('-') == std::string_view::npos;
+    if (!is_dashes && (is_missing(rows[0].row.cells[i]) || !has_only_numbers(i))) return false;
+    has_unit |= i > 0;
   }
-  return has_cells ? out : csv_column{.has_empty_cells = true, .has_text = true};
+  return has_unit && rows[0].row.problem.empty();
 }
 
 result<csv_layout> layout_of(const delimiter_trial& trial, const csv_options& options, std::size_t offset) {
@@ -220,6 +285,7 @@ result<csv_layout> layout_of(const delimiter_trial& trial, const csv_options& op
     MOLDAU_TRY_ASSIGN(out.names, names_in_header(trial.rows, options));
     out.header = out.names;
     out.data_offset = first.end_offset;
+    out.names_periods = first.periods > 0;
   } else {
     out.names.resize(first.width());
   }
@@ -237,11 +303,20 @@ result<csv_layout> layout_of(const delimiter_trial& trial, const csv_options& op
       return connect::fatal(first.name() + " names two columns \"" + name + "\". Set csv.columns");
     }
   }
-  const std::span<const sampled_row> rows = trial.rows;
+  std::span<const sampled_row> rows = trial.rows;
+  const auto is_aligned = [](const csv_cell& cell) { return !cell.is_quoted && cell.text.ends_with("  "); };
   out.trims = options.trims.value_or(has_space_after_delimiters(first) ||
-                                     (rows.size() > 1 && has_space_after_delimiters(rows[1])));
-  for (std::size_t i = 0; i < out.names.size(); ++i)
-    out.columns.push_back(describe_column(rows.subspan(out.header.empty() ? 0 : 1), i, out.delimiter));
+                                     (rows.size() > 1 && has_space_after_delimiters(rows[1])) ||
+                                     (!out.header.empty() && std::ranges::any_of(first.row.cells, is_aligned)));
+  if (!out.header.empty()) rows = rows.subspan(1);
+  if (!options.has_header && is_units_row(rows)) {
+    out.units_line = rows.front().line_number;
+    out.data_offset = rows.front().end_offset;
+    rows = rows.subspan(1);
+  }
+  std::vector<csv_cells> data(rows.size());
+  std::ranges::transform(rows, data.begin(), &sampled_row::row);
+  out.columns = describe_columns(data, out.names.size(), out.delimiter, trial.has_more_rows);
   return out;
 }
 

@@ -6,19 +6,12 @@
 #include <string_view>
 #include <vector>
 
+#include "common/text/csv_columns.hpp"
 #include "common/text/csv_options.hpp"
 #include "common/text/line_splitter.hpp"
 #include "moldau/core/result.hpp"
 
 namespace moldau::connectors {
-
-/// The cells of a column in the first rows.
-struct csv_column {
-  bool has_empty_cells = false;
-  bool has_text = false;
-  /// The one that its numbers have for certain, or 0.
-  char decimal_separator = 0;
-};
 
 /// The delimiter and columns of one CSV file.
 struct csv_layout {
@@ -26,10 +19,14 @@ struct csv_layout {
   std::vector<std::string> names;
   /// The header's cells, to recognise a second header. Empty if the file has none.
   std::vector<std::string> header;
-  /// The position of the first row after the header.
+  /// The position of the first row of data.
   std::size_t data_offset = 0;
   /// Lines above the header that were recognised as a title.
   std::size_t title_lines = 0;
+  /// The number of a line below the header that was skipped, because it has units or dashes. Otherwise 0.
+  std::size_t units_line = 0;
+  /// The header names years or days, which other readers of CSV would take for data.
+  bool names_periods = false;
   bool trims = false;
   /// One for each name.
   std::vector<csv_column> columns = {};

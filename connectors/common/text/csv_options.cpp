@@ -42,7 +42,8 @@ connect::config_definition csv_options::definition() {
        .check = character_or("none")},
       {.name = "csv.header",
        .type = config_type::boolean,
-       .doc = "Whether the first row names the columns. Unset: it must, and a row that looks like data is refused"},
+       .doc = "Whether the first row names the columns. Unset: it must, a row that looks like data is refused, and "
+              "a row of units below it is skipped"},
       {.name = "csv.skip.lines",
        .type = config_type::int64,
        .doc = "The number of lines above the header. Unset: a title is skipped if it is certainly one",
@@ -55,7 +56,8 @@ connect::config_definition csv_options::definition() {
       {.name = "csv.trim",
        .type = config_type::boolean,
        .importance = connect::importance::low,
-       .doc = "Remove spaces around cells, outside of quotes. Unset: in files with a space after each delimiter"},
+       .doc = "Remove spaces around cells, outside of quotes. Unset: in files with a space after each delimiter, "
+              "or with aligned columns"},
       {.name = "csv.numbers",
        .default_value = "plain",
        .importance = connect::importance::low,
@@ -64,7 +66,7 @@ connect::config_definition csv_options::definition() {
       {.name = "csv.totals",
        .default_value = "auto",
        .importance = connect::importance::low,
-       .doc = "Rows such as Total,,12.50: auto skips one that is certainly no data, and refuses a doubtful last one",
+       .doc = "Rows such as Total,,12.50: auto skips one that is certainly no data, and refuses a doubtful one",
        .choices = {"auto", "skip", "keep"}},
       {.name = "csv.errors",
        .default_value = "fail",

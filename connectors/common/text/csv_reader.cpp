@@ -18,42 +18,21 @@ std::string misfit_of(const csv_cells& row, const csv_layout& layout) {
            ", but the file has " + std::to_string(width) + (width == 1 ? " column" : " columns") +
            " (see csv.delimiter, and csv.skip.lines for a title)";
   }
-  const auto is_name = [](const csv_cell& cell, const std::string& name) {
-    return connect::detail::trim(cell.text) == name;
-  };
+  const auto is_name = [](const csv_cell& cell, const std::string& name) { return cell.trimmed() == name; };
   if (width > 1 && std::ranges::equal(std::span(row.cells).first(width), layout.header, is_name)) {
     return "repeats the header";
   }
   return {};
 }
 
-/// A row of data would have no text in a column of numbers, and no gap in a column that is always filled.
-bool contradicts_columns(const csv_cells& row, const csv_layout& layout) {
-  for (std::size_t i = 0; i < layout.columns.size(); ++i) {
-    const std::string_view text = i < row.cells.size() ? connect::detail::trim(row.cells[i].text) : "";
-    const csv_column& column = layout.columns[i];
-    if (text.empty() ? !column.has_empty_cells
-                     : !column.has_text && text.find_first_of("0123456789") == std::string::npos)
-      return true;
-  }
-  return false;
-}
-
 /// Returns whether it has changed the cell.
-bool tidy_cell(csv_cell& cell, const csv_column& column, bool trims, bool rewrites_numbers) {
+bool tidy_cell(csv_cell& cell, const csv_layout& layout, std::size_t index, bool rewrites_numbers) {
   const std::size_t size = cell.text.size();
-  if (trims && !cell.is_quoted) cell.text = std::string(connect::detail::trim(cell.text));
-  const bool has_comma = column.decimal_separator == ',';
-  // Unless the column or the cell tells, 1,300 has two readings.
-  const bool is_clear = column.decimal_separator != 0 || cell.text.contains('.');
-  if (rewrites_numbers && !column.has_text && is_clear &&
-      (has_comma || cell.text.find_first_not_of("0123456789.-") != std::string::npos)) {
-    if (auto plain = plain_number(cell.text, has_comma ? ',' : '.'); plain && *plain != cell.text) {
-      cell.text = *std::move(plain);
-      return true;
-    }
-  }
-  return cell.text.size() != size;
+  if (layout.trims && !cell.is_quoted) cell.text = std::string(cell.trimmed());
+  auto plain = rewrites_numbers ? rewrite_number(cell.text, layout.columns[index], layout.delimiter) : std::nullopt;
+  if (!plain) return cell.text.size() != size;
+  cell.text = *std::move(plain);
+  return true;
 }
 
 }  // namespace
@@ -76,13 +55,12 @@ std::optional<csv_row> csv_reader::next(line_splitter& lines, std::string_view b
     out.is_tidied = !row->excerpt.empty();
     return out;
   }
-  if (options_.skips_totals != false && row->problem.empty() && is_totals_row(*row)) {
-    out.is_totals = contradicts_columns(*row, layout_);
-    // A company or a metric may have such a name. Spreadsheets write it with a capital, and in the last row.
+  if (options_.skips_totals != false && row->problem.empty()) {
     const bool is_last =
         bytes.find_first_not_of(std::string_view("\r\n\t ,;\0", 7), from + row->size_bytes) == std::string::npos;
-    const bool is_capital = row->excerpt.find_first_of("TGS") < row->excerpt.find_first_of("tgs");
-    if (out.is_totals || (is_last && is_capital)) {
+    if (const holds_totals found = check_for_totals(*row, layout_.columns, layout_.delimiter, is_last);
+        found != holds_totals::no) {
+      out.is_totals = found == holds_totals::certainly;
       out.is_tidied = true;
       if (options_.skips_totals) return out;
       out.problem =
@@ -97,7 +75,7 @@ std::optional<csv_row> csv_reader::next(line_splitter& lines, std::string_view b
   std::vector<connect::value> fields;
   fields.reserve(layout_.names.size());
   for (csv_cell& cell : std::span(row->cells).first(layout_.names.size())) {
-    out.is_tidied |= tidy_cell(cell, layout_.columns[fields.size()], layout_.trims, options_.rewrites_numbers);
+    out.is_tidied |= tidy_cell(cell, layout_, fields.size(), options_.rewrites_numbers);
     fields.push_back(!cell.is_quoted && cell.text == options_.null_text ? connect::value() : connect::value(cell.text));
   }
   out.value = connect::value::structure(schema_, fields);

@@ -64,14 +64,22 @@ file_call copy_files(duckdb_v2_connection_handle connection, pipe_copies& pipes,
   // A macro's parameter has no value yet.
   if (!catch_errors([&] { paths = list_files(connection, found.files); })) return found;
   const std::vector<std::string> originals = paths;
+  bool names_periods = false;
   for (std::string& path : paths) {
     path = pipes.to_file(path);
     try {
-      if (found.options.empty()) path = tidy_csv_file(path, pipes, warn);
+      if (!found.options.empty()) continue;
+      const tidy_csv tidy = tidy_csv_file(path, pipes, warn);
+      path = tidy.path;
+      names_periods = names_periods || tidy.names_periods;
     } catch (error& why) {
       explain_csv_error(quote_text(path), why);
       throw;
     }
+  }
+  if (names_periods) {
+    found.arguments += ", header = true";
+    found.options.insert("header");
   }
   if (paths == originals) return found;
   std::ranges::transform(paths, paths.begin(), quote_text);

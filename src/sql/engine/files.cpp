@@ -99,8 +99,6 @@ std::vector<text_census> sample_csv_texts(duckdb_v2_connection_handle connection
   }
 }
 
-constexpr std::string_view missing_header = "its first line has numbers instead of names";
-
 /// DuckDB takes a first row with `2.5` above whole numbers for a header, and that row would be lost.
 bool lacks_header(const std::vector<std::string>& names, const std::vector<std::string>& types) {
   bool has_number = false;
@@ -163,6 +161,24 @@ void explain_csv_error(const std::string& files, error& why) {
                           message);
     return;
   }
+  if (message.ends_with("may separate thousands")) {
+    message = fmt::format(
+        "in {0}, {1}\n  if it does, name the column in read_csv({0}, thousands = '.', decimal_separator = ',', "
+        "types = {{'COLUMN': 'DECIMAL(18,2)'}})\n  if it is a decimal point, write read_csv({0}, delim = ';')",
+        files, message);
+    return;
+  }
+  if (message.starts_with("line ") && message.contains(", but the file has ")) {
+    message = fmt::format(
+        "{0} can't be read as CSV: {1}\n  correct or delete that line, or leave out all such lines with "
+        "read_csv({0}, ignore_errors = true)",
+        files, message);
+    return;
+  }
+  if (message.starts_with("line ")) {
+    message = fmt::format("{} can't be read as CSV: {}\n  correct or delete that line", files, message);
+    return;
+  }
   if (message.contains("not utf-8 encoded") || message.contains("not latin-1 encoded") ||
       message.contains("does not support the encoding")) {
     message = fmt::format(
@@ -173,9 +189,8 @@ void explain_csv_error(const std::string& files, error& why) {
     return;
   }
   message = fmt::format(
-      "{0} can't be read as CSV: {1}\n  each row needs as many cells as the first line, and the same line ending. To "
-      "skip a title "
-      "or name another dialect, write for example read_csv({0}, skip = 2)",
+      "{0} can't be read as CSV: {1}\n  each row needs as many cells as the first line, and the same line ending. If a "
+      "title is above the header, give the number of its lines, as in read_csv({0}, skip = 2)",
       files, message.substr(0, std::min(message.find("\nPossible "), message.find("\nThe search space"))));
 }
 
@@ -202,16 +217,20 @@ std::optional<std::string> make_file_query(duckdb_v2_connection_handle connectio
   try {
     std::vector<std::string> files;
     bool has_copy = false;
+    bool names_periods = false;
     for (const std::string& file : list_files(connection, quote_text(path))) {
       current = file;
-      current = tidy_csv_file(file, pipes, warn);
+      const tidy_csv tidy = tidy_csv_file(file, pipes, warn);
+      current = tidy.path;
+      names_periods = names_periods || tidy.names_periods;
       has_copy = has_copy || current != file;
       files.push_back(quote_text(current));
       check_csv_header(connection, files.back(), make_csv_arguments(files.back()), true);
     }
     current = path;
     const std::string all = has_copy ? fmt::format("[{}]", fmt::join(files, ", ")) : quote_text(path);
-    return make_csv_query(connection, make_csv_arguments(all), false);
+    return make_csv_query(connection, make_csv_arguments(all) + (names_periods ? ", header = true" : ""),
+                          names_periods);
   } catch (error& why) {
     explain_csv_error(quote_text(current), why);
     throw;

@@ -58,6 +58,17 @@ void visit_csv_rows(const std::string& path, const connectors::csv_reader& reade
   }
 }
 
+/// DuckDB would read 1.300 as a fraction, but most countries that put semicolons between cells mean 1300.
+void check_points(const connectors::csv_row& row, const connectors::csv_layout& layout, std::ptrdiff_t line) {
+  std::size_t index = 0;
+  for (const connect::value& cell : row.value.items()) {
+    if (connectors::has_unclear_point(cell.text(), layout.columns[index++], layout.delimiter)) {
+      throw error{errc::invalid_request,
+                  fmt::format("line {}: the point in {} may separate thousands", line, cell.text())};
+    }
+  }
+}
+
 void append_csv_cell(std::string& to, std::string_view text) {
   to += '"';
   for (const char letter : text) to.append(letter == '"' ? 2 : 1, letter);
@@ -66,27 +77,29 @@ void append_csv_cell(std::string& to, std::string_view text) {
 
 }  // namespace
 
-std::string tidy_csv_file(const std::string& path, pipe_copies& copies,
-                          const std::function<void(std::string_view)>& warn) {
-  if (path.ends_with(".gz") || path.ends_with(".zst")) return path;
+tidy_csv tidy_csv_file(const std::string& path, pipe_copies& copies,
+                       const std::function<void(std::string_view)>& warn) {
+  if (path.ends_with(".gz") || path.ends_with(".zst")) return {path};
   line_splitter lines = line_splitter::open("UTF-8").value();
   const csv_window head(path);
   connectors::csv_options options;
   auto found = connectors::find_csv_layout(options, lines, head.bytes, head.rest);
   const bool has_header = found.has_value();
   if (!has_header) {
+    if (found.error().message.contains("could be a header or data"))
+      throw error{errc::invalid_request, std::string(missing_header)};
     // DuckDB then decides whether the first row has names.
     options = {.has_header = false, .rewrites_numbers = false};
     found = connectors::find_csv_layout(options, lines, head.bytes, head.rest);
   }
   // In a single column, an empty line is a null.
-  if (!found || !*found || (*found)->names.size() == 1) return path;
+  if (!found || !*found || (*found)->names.size() == 1) return {path};
   const connectors::csv_reader reader(options, **found);
   const connectors::csv_layout& layout = reader.layout();
   const std::string_view top = std::string_view(head.bytes).substr(0, layout.data_offset);
   const bool is_padded = top.substr(0, top.find_last_not_of("\r\n") + 1).ends_with(layout.delimiter);
-  bool is_tidy =
-      layout.title_lines == 0 && !is_padded && !top.contains("sep=") && lines.unit_bytes() == 1 && !layout.trims;
+  bool is_tidy = layout.title_lines == 0 && layout.units_line == 0 && !is_padded && !top.contains("sep=") &&
+                 lines.unit_bytes() == 1 && !layout.trims;
   std::set<bool> has_returns;
   if (has_header) has_returns.insert(top.ends_with("\r\n"));
   bool is_readable = true;
@@ -99,11 +112,12 @@ std::string tidy_csv_file(const std::string& path, pipe_copies& copies,
     } else if (!problem.empty()) {
       is_readable = false;
     }
+    check_points(row, layout, line);
     if (bytes.ends_with('\n')) has_returns.insert(bytes.ends_with("\r\n"));
     is_tidy = is_tidy && !row.is_tidied;
     return is_readable;
   });
-  if (!is_readable || (is_tidy && has_returns.size() < 2)) return path;
+  if (!is_readable || (is_tidy && has_returns.size() < 2)) return {path, layout.names_periods};
 
   const std::string copy = copies.name_copy(path);
   std::ofstream to(copy, std::ios::binary);
@@ -124,7 +138,9 @@ std::string tidy_csv_file(const std::string& path, pipe_copies& copies,
   if (layout.title_lines > 0)
     warn(fmt::format("the header of '{}' is on line {}, so the lines above it are skipped", path,
                      layout.title_lines + 1));
-  return copy;
+  if (layout.units_line > 0)
+    warn(fmt::format("line {} of '{}' is skipped, because it has units or dashes", layout.units_line, path));
+  return {copy, layout.names_periods};
 }
 
 }  // namespace moldau::sql::duck

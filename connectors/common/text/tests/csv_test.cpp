@@ -93,6 +93,71 @@ TEST(Csv, ARowOfTotalsIsNoSilentRecord) {
   EXPECT_EQ(read_csv("metric,n\nsum,1\nsum,2\n"), "{metric=sum,n=1}{metric=sum,n=2}");
 }
 
+TEST(Csv, ARowThatAddsUpItsColumnIsNoSilentRecord) {
+  const std::string rows = "name,amount\nAnna,12.50\nBob,1307.25\n";
+  for (const std::string& file :
+       {rows + ",1319.75\n", rows + "Grand Total,\"1,319.75\"\n", rows + "Total,1319.75\n,\nPrinted today,\n",
+        "name;amount\nTotal;-1.319,75\nAnna;12,50\nBob;-1.332,25\n"s}) {
+    EXPECT_THAT(read_csv(file), HasSubstr(") holds totals")) << file;
+  }
+  EXPECT_THAT(read_csv("page,n\nTotal,30\na,10\nb,20\n"), HasSubstr("(Total,30) may hold totals"));
+  EXPECT_THAT(read_csv("page,n\na,1\nb,1\n,2\n"), HasSubstr("(,2) may hold totals"));
+
+  const std::string grouped = "region,name,n\nEast,a,1\nEast Total,,1\nWest,b,2\nWest Total,,2\nGrand Total,,3\n";
+  EXPECT_THAT(read_csv(grouped), HasSubstr("(East Total,,1) may hold totals"));
+  EXPECT_EQ(read_csv(grouped, {{"csv.totals", "skip"}}), "{region=East,name=a,n=1}{region=West,name=b,n=2}");
+
+  std::string many = "name,n\n";
+  for (int i = 0; i < 500; ++i) many += "a,10\n";
+  EXPECT_THAT(read_csv(many + ",5000\n"), HasSubstr("(,5000) may hold totals"));
+  EXPECT_THAT(read_csv(many + "Total,5000\nPrinted today,\n"), HasSubstr("(Total,5000) may hold totals"));
+
+  // A group without a name, a product, and a metric.
+  for (const std::string& file : {rows + ",99.00\n", rows + "Mint Total,3.00\n", many + ",70\n", many + ",2000\na,1\n",
+                                  "memory,mb\nused,300\nfree,700\ntotal,1000\n"s}) {
+    EXPECT_THAT(read_csv(file), testing::Not(HasSubstr("totals"))) << file;
+  }
+}
+
+TEST(Csv, OtherColumnsTellHowToReadANumber) {
+  EXPECT_EQ(read_csv("a;b;phone\n12,50;900;603 123 456\n7,25;1.200;\n"),
+            "{a=12.50,b=900,phone=603 123 456}{a=7.25,b=1200,phone=}");
+  EXPECT_EQ(read_csv("a,b,c\n12.50,\"1,200\",1.200\n"), "{a=12.50,b=1200,c=1.200}");
+  std::string whole = "a;b\n";
+  for (int i = 0; i < 300; ++i) whole += "x;1\n";
+  EXPECT_THAT(read_csv(whole + "y;12,50\n"), testing::EndsWith("{a=y,b=12.50}"));
+}
+
+TEST(Csv, LinesAroundTheHeaderAreNoRecords) {
+  for (const char* const file : {
+           "time,name,mass\ns,,kg\n1,Ada,2.5\n",
+           "time,name,mass\n[s],[-],[kg]\n1,Ada,2.5\n",
+           "time,name,mass\n----,----,----\n1,Ada,2.5\n",
+           "# exported\n# by tool, v2, x\ntime,name,mass\n1,Ada,2.5\n",
+           "Account:;Main\nPeriod:;May\n\ntime;name;mass\n1;Ada;2,5\n",
+           "IBAN;DE12 3456\n\nFrom;01.01.2026\nAll amounts in EUR\n\ntime;name;mass\n1;Ada;2,5\n",
+           "time  ,name  ,mass\n1     ,Ada   , 2.5\n",
+       }) {
+    EXPECT_EQ(read_csv(file), "{time=1,name=Ada,mass=2.5}") << file;
+  }
+  EXPECT_EQ(read_csv("time,mass\nUTC,kg\n2026-01-31T12:00Z,1e-5\n"), "{time=2026-01-31T12:00Z,mass=1e-5}");
+}
+
+TEST(Csv, AFirstRowWithoutNumbersIsUsuallyData) {
+  EXPECT_EQ(read_csv("name,n\nAda,many\nBob,2\n"), "{name=Ada,n=many}{name=Bob,n=2}");
+  EXPECT_EQ(read_csv("a,b\nNA,NA\n1,2\n"), "{a=NA,b=NA}{a=1,b=2}");
+  EXPECT_EQ(read_csv("a,b\nx,y\n1,2\nz,z\n"), "{a=x,b=y}{a=1,b=2}{a=z,b=z}");
+  EXPECT_EQ(read_csv("a,b\ns,kg\n1,2\n", {{"csv.header", "true"}}), "{a=s,b=kg}{a=1,b=2}");
+  EXPECT_EQ(read_csv("# a,b\n1,2\n3,4\n"), "{# a=1,b=2}{# a=3,b=4}");
+}
+
+TEST(Csv, AHeaderMayNameYearsOrDays) {
+  EXPECT_EQ(read_csv("name,2024,2025\nAda,1,2\n"), "{name=Ada,2024=1,2025=2}");
+  EXPECT_EQ(read_csv("Sales\n\nname;2026-01;31.01.2026\nAda;1;2\n"), "{name=Ada,2026-01=1,31.01.2026=2}");
+  EXPECT_THAT(read_csv("name,2024\nAda,1\n"), HasSubstr("could be a header or data"));
+  EXPECT_THAT(read_csv("Ada,2001,2005\nBob,1999,\n"), HasSubstr("looks like data"));
+}
+
 TEST(Csv, CellsArriveUnchanged) {
   EXPECT_EQ(read_csv("a;b\n\"x;\"\"y\"\"\r\n\nz\";1,50\n 007 ;5\" disk\n;C:\\new\n"),
             "{a=x;\"y\"\r\n\nz,b=1,50}{a= 007 ,b=5\" disk}{a=,b=C:\\new}");
