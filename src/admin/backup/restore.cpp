@@ -18,6 +18,7 @@
 #include "admin/backup/restore_trimming.hpp"
 #include "admin/copy/acl_matching.hpp"
 #include "admin/copy/applier.hpp"
+#include "admin/copy/replicas.hpp"
 #include "admin/copy/scope.hpp"
 #include "core/config/definition.hpp"
 #include "core/config/mirror_marker.hpp"
@@ -44,7 +45,7 @@ class restore_run {
     MOLDAU_TRY(choose());
     MOLDAU_TRY(rename_topic());
     MOLDAU_TRY(choose_settings());
-    describe_source();
+    MOLDAU_TRY(describe_source());
     MOLDAU_TRY(check_brokers_take_restores(with_));
     MOLDAU_TRY(check_rights());
     MOLDAU_TRY(check_existing_topics());
@@ -85,6 +86,8 @@ class restore_run {
     MOLDAU_TRY_ASSIGN(const copy::name_filter chosen,
                       copy::name_filter::make({.topics = options_.topics, .excluded = options_.excluded}));
     MOLDAU_TRY_ASSIGN(backup_, with_.store.read_catalog(options_.id));
+    for (const auto& [name, topic] : backup_.topics)
+      source_brokers_ = std::max(source_brokers_, static_cast<std::size_t>(topic.replication_factor));
     had_schemas_ = std::ranges::count(backup_.left_out, schemas_left_out) > 0;
     for (const std::string& name : options_.topics) {
       if (backup_.topics.contains(name)) continue;
@@ -244,11 +247,15 @@ class restore_run {
 
   [[nodiscard]] bool is_tiered(const std::string& topic) const { return backup_.topics.at(topic).is_tiered(); }
 
-  void describe_source() {
+  result<void> describe_source() {
     planner_ = {describe_backup(backup_), options_.topics.empty() ? copy::mode::load : copy::mode::merge};
-    if (options_.replication_factor <= 0) return;
-    for (auto& [name, topic] : planner_.source.topics)
-      topic.replicas = static_cast<std::size_t>(options_.replication_factor);
+    MOLDAU_TRY_ASSIGN(const auto cluster, with_.time.wait(with_.admin.describe_cluster()));
+    for (auto& [name, topic] : planner_.source.topics) {
+      topic.replicas = options_.replication_factor > 0
+                           ? static_cast<std::size_t>(options_.replication_factor)
+                           : copy::replicas_of_copy(topic.replicas, source_brokers_, cluster.nodes.size());
+    }
+    return {};
   }
 
   result<void> check_existing_topics() {
@@ -488,6 +495,8 @@ class restore_run {
   std::vector<std::string> other_topics_;
   std::optional<saved_topic> left_out_schemas_;
   bool had_schemas_ = false;
+  /// A backup doesn't record its cluster's size, so this is the most replicas that any of its topics had.
+  std::size_t source_brokers_ = 0;
   /// The starts of the partitions that have offsets below the backup's start.
   std::map<topic_partition, offset> older_starts_;
   /// The topics whose retention --config sets.

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "admin/copy/messages.hpp"
+#include "admin/copy/replicas.hpp"
 #include "core/config/definition.hpp"
 #include "core/config/topic_config.hpp"
 #include "core/config/value.hpp"
@@ -132,19 +133,9 @@ std::size_t choose_replicas(const plan_request& asked, const std::string& topic)
   const std::size_t brokers = asked.destination.brokers;
   if (asked.how != mode::follow && asked.how != mode::plain) return of_source;
   if (asked.replicas > 0) return asked.replicas;
-  if (asked.how == mode::plain) return std::max<std::size_t>(std::min(of_source, brokers), 1);
   if (const auto earlier = asked.before.layouts.find(topic); earlier != asked.before.layouts.end())
     return std::max(earlier->second.replicas, std::min(of_source, brokers));
-  std::size_t wanted = of_source;
-  if (of_source >= asked.source.brokers) {
-    // A topic that was created at a small standby gets as many as most topics had here before the rejoin.
-    std::map<std::size_t, std::size_t> topics_by_replicas;
-    for (const auto& [name, layout] : asked.before.layouts) ++topics_by_replicas[layout.replicas];
-    const auto most = std::ranges::max_element(topics_by_replicas, {},
-                                               [](const auto& one) { return std::pair(one.second, one.first); });
-    if (most != topics_by_replicas.end()) wanted = std::max(wanted, most->first);
-  }
-  return std::min(wanted, brokers);
+  return std::max<std::size_t>(std::min(replicas_of_copy(of_source, asked.source.brokers, brokers), brokers), 1);
 }
 
 std::vector<client::config_change> plan_followed_settings(const plan_request& asked, const std::string& topic,
@@ -157,7 +148,7 @@ std::vector<client::config_change> plan_followed_settings(const plan_request& as
   return std::move(settings.changes);
 }
 
-void report_replicas(const plan_request& asked, const std::string& topic, std::size_t present, bool is_new,
+void report_replicas(const plan_request& asked, const std::string& topic, std::size_t present,
                      std::vector<std::string>& reports) {
   const std::size_t wanted = choose_replicas(asked, topic);
   if (asked.how != mode::follow) {
@@ -165,13 +156,9 @@ void report_replicas(const plan_request& asked, const std::string& topic, std::s
       reports.push_back(fmt::format("'{}' keeps its replication factor {} in place of {}", topic, present, wanted));
   } else if (present < wanted) {
     reports.push_back(
-        fmt::format("warning: the copy of '{0}' has {1} replica(s) in place of {2}, as happens if a client has created "
-                    "the topic first. Run 'moldau cluster replicate {2} {0}' at the destination",
+        fmt::format("warning: the copy of '{0}' has {1} replica(s) in place of {2}. Run 'moldau cluster replicate {2} "
+                    "{0}' at the destination",
                     topic, present, wanted));
-  } else if (is_new && asked.replicas == 0 && wanted == asked.source.brokers &&
-             wanted < std::min<std::size_t>(asked.destination.brokers, 3)) {
-    reports.push_back(
-        fmt::format("new copies get {} replica(s), as the source has no more brokers; -r sets more", wanted));
   }
 }
 
@@ -241,7 +228,7 @@ result<void> plan_topics(const plan_request& asked, plan& into) {
     } else {
       check_plain_copy(asked, name, into);
     }
-    report_replicas(asked, name, copy.replicas, is_new, into.reports);
+    report_replicas(asked, name, copy.replicas, into.reports);
     if (is_new || changes.partitions > 0 || !changes.settings.empty()) into.topics[target] = std::move(changes);
   }
   return {};

@@ -40,6 +40,7 @@ TEST_F(CopyTopics, AMirrorLeavesOutAndNamesTheSettingsThatTheDestinationCannotTa
                      {"remote.storage.enable", {"true", true}},
                      {"min.insync.replicas", {"2", true}},
                      {"retention.ms", {"5000", false}}};
+  destination.brokers = 1;
   destination.topics["orders"] = {.partitions = 1, .replicas = 1, .settings = {{"retention.ms", {"9", false}}}};
   const plan made = make(mode::follow);
   EXPECT_THAT(settings_of(made), ElementsAre(Pair("min.insync.replicas", "1"), Pair("retention.ms", "5000")));
@@ -52,11 +53,21 @@ TEST_F(CopyTopics, ACopyKeepsTheMinimumThatItsControllerChose) {
   EXPECT_THAT(make(mode::follow).topics, IsEmpty());
 }
 
+TEST_F(CopyTopics, ACopyGetsUpToThreeReplicasIfItsSourceHadOneOnEveryBroker) {
+  for (const mode how : {mode::follow, mode::plain}) {
+    const auto replicas = [&](std::size_t source_brokers, std::size_t destination_brokers) {
+      source.brokers = source_brokers;
+      destination.brokers = destination_brokers;
+      return make(how).topics.at("orders").replicas;
+    };
+    EXPECT_EQ(replicas(1, 1), 1U);
+    EXPECT_EQ(replicas(1, 2), 2U);
+    EXPECT_EQ(replicas(1, 5), 3U);
+    EXPECT_EQ(replicas(3, 5), 1U) << "somebody chose one replica";
+  }
+}
+
 TEST_F(CopyTopics, ACopyOfASmallSourceGetsTheReplicasFromBeforeARejoin) {
-  EXPECT_EQ(make(mode::follow).topics.at("orders").replicas, 1U);
-  EXPECT_THAT(make(mode::follow).reports, ElementsAre(HasSubstr("the source has no more brokers")));
-  before.layouts["other"] = {.replicas = 3};
-  EXPECT_EQ(make(mode::follow).topics.at("orders").replicas, 3U);
   before.layouts["orders"] = {.replicas = 2};
   EXPECT_EQ(make(mode::follow).topics.at("orders").replicas, 2U);
 }

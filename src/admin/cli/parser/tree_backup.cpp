@@ -40,7 +40,8 @@ void tree::add_backup() {
                               "Restore only this topic, the groups' offsets in it and its Deny ACLs"));
   repeated(restore.add_option("--exclude", told->excluded, "Leave out topics that match this regular expression"));
   restore
-      .add_option("--replication-factor", told->replication_factor, "Replicas of each partition; by default as saved")
+      .add_option("--replication-factor", told->replication_factor,
+                  "Replicas of each partition; by default as saved, or up to three for a smaller cluster's backup")
       ->check(positive_count());
   repeated(restore.add_option("-c,--config", told->topic_settings,
                               "A setting for every topic, as name=value, or for one, as topic:name=value"));

@@ -78,9 +78,9 @@ void tree::add_mirror() {
   app.add_flag("--once", mirror_.once, "Stop at the present end of the partitions");
   app.add_flag("--restart", mirror_.restart,
                "Copy again from --offset and append to the records that are already there");
-  app.add_option(
-      "-r,--replication-factor", mirror_.replication_factor,
-      "Replicas of the topics that it creates; by default as many as at the source, if there are enough brokers");
+  app.add_option("-r,--replication-factor", mirror_.replication_factor,
+                 "Replicas of the topics that it creates; by default as many as at the source, or up to three if the "
+                 "source has fewer brokers");
   app.add_option("-z,--codec", mirror_.codec, "Compression codec at the destination")
       ->check(CLI::IsMember({"none", "gzip", "snappy", "lz4", "zstd"}));
   add_connection_options(app);

@@ -65,7 +65,7 @@ rt::task<result<copy::description>> plain_copies::describe_destination(const top
 rt::task<result<copy::description>> plain_copies::describe_source(const topic_table& sources,
                                                                   const copy::description& destination,
                                                                   const std::set<std::string>& followed) {
-  copy::description out{.parts = {copy::part::topics}, .topics = sources};
+  copy::description out{.parts = {copy::part::topics}, .topics = sources, .brokers = source_.broker_count()};
   topic_table added;
   for (const auto& [name, topic] : sources) {
     const auto copy = destination.topics.find(prefix_ + name);
