@@ -1,5 +1,6 @@
 """The operator's commands: a node grows into a cluster, voters come and go, and health tells the truth."""
 
+import re
 import signal
 import unittest
 
@@ -42,6 +43,58 @@ class Members(ClusterTest):
         node = self.broker_on(self.folder / "alone", {"offsets.topic.replication.factor": "3"}).start()
         self.until("the cluster is healthy", lambda: self.health(node)["healthy"])
         self.assertIn("consumer groups don't work", " ".join(self.health(node)["warnings"]))
+
+    def minimum(self, node, topic):
+        rows = self.tool(node, "config", "describe", "topic", topic).rows
+        return next(row[1] for row in rows if row[0] == "min.insync.replicas")
+
+    def test_topics_of_a_single_node_become_as_safe_as_new_ones(self):
+        unset = dict.fromkeys(["default.replication.factor", "min.insync.replicas", "offsets.topic.replication.factor",
+                               "share.coordinator.state.topic.replication.factor",
+                               "share.coordinator.state.topic.min.isr"])
+        first, = self.nodes(1, unset)
+        first.start()
+        self.tool(first, "produce", "old", stdin="job\n")
+        self.tool(first, "consume", "old", "--share", "-g", "workers", "-c", 1)
+        self.create_topic(first, "chosen", "-c", "min.insync.replicas=1")
+        self.tool(first, "backup", "create", self.folder / "backups")
+        for number in (2, 3):
+            self.broker_only(number, unset).start()
+            del self.spare_ports[:2]
+        self.until("three brokers run", lambda: len(first.metadata()) == 3)
+
+        self.tool(first, "restore", self.folder / "backups", "-t", "old", "--as", "restored")
+        restored = self.tool(first, "--output", "json", "topic", "describe", "restored").json[0]
+        self.assertEqual(len(restored["partitions"][0]["replicas"]), 3)
+        self.assertEqual(self.minimum(first, "restored"), "2")
+
+        self.assertIn("set min.insync.replicas=2 on 3 topics", self.tool(first, "cluster", "replicate", 3).out)
+        for topic in ("old", "__consumer_offsets", "__share_group_state"):
+            self.until(f"{topic} needs two replicas", lambda topic=topic: self.minimum(first, topic) == "2")
+        self.assertEqual(self.minimum(first, "chosen"), "1")
+
+        self.tool(first, "config", "set", "cluster", "-", "min.insync.replicas=1")
+        self.create_topic(first, "later", "-r", 1)
+        self.assertNotIn("min.insync.replicas", self.tool(first, "cluster", "replicate", 3).out)
+
+    def test_the_advice_for_a_lost_voter_makes_the_cluster_healthy(self):
+        nodes = first, _, third = self.nodes()
+        self.start_all(nodes)
+
+        def advice():
+            self.until("the broker is fenced", lambda: self.health(first)["fenced_brokers"] == [3])
+            self.until("the quorum has a leader", lambda: self.health(first)["quorum"])
+            return next(problem for problem in self.health(first)["problems"] if "is fenced" in problem)
+
+        third.kill()
+        self.assertNotIn("unregister", advice(), "a static quorum can't drop a voter")
+        third.start()
+        self.until("the cluster is healthy", lambda: self.health(first)["healthy"])
+        self.tool(first, "cluster", "update-features", "kraft.version=1")
+        third.kill()
+        for words in re.findall(r"moldau (cluster [a-z-]+ 3)", advice()):
+            self.tool(first, *words.split())
+        self.until("the cluster is healthy without the node", lambda: self.health(first)["healthy"])
 
     def test_one_node_becomes_three_and_one_of_them_leaves(self):
         nodes = first, second, third = self.nodes()

@@ -154,6 +154,23 @@ void check_disk_health(client::admin& admin, const std::vector<client::cluster_n
   }
 }
 
+/// A node that is only unregistered stays a voter, and the cluster stays unhealthy.
+std::string describe_fenced_node(broker_id broker, const health_report& report) {
+  if (!report.quorum) return describe_fenced_broker(broker);
+  const auto voter = std::ranges::find(report.quorum->voters, broker, &client::quorum_replica::id);
+  if (voter == report.quorum->voters.end()) return describe_fenced_broker(broker);
+  // Only the voters of a dynamic quorum have directory ids.
+  if (voter->directory.is_zero()) {
+    return fmt::format(
+        "broker {} is fenced. Start it; if it has lost its disk or its machine, start a node with the same properties, "
+        "the same address and an empty directory. A node with another id can't replace it, because "
+        "controller.quorum.voters lists it",
+        broker.value());
+  }
+  return fmt::format("{}. It is a voter too, so also run moldau cluster remove-voter {}",
+                     describe_fenced_broker(broker), broker.value());
+}
+
 }  // namespace
 
 bool is_under_replicated(const client::described_partition& partition, const client::reassignment* move) {
@@ -215,7 +232,7 @@ result<health_report> check_health(client::admin& admin, const client::described
   for (const client::cluster_node& node : cluster.nodes) {
     if (!node.is_fenced) continue;
     out.fenced.push_back(node.id.value());
-    out.problems.push_back(describe_fenced_broker(node.id));
+    out.problems.push_back(describe_fenced_node(node.id, out));
   }
   MOLDAU_TRY(check_partition_health(admin, out));
   check_disk_health(admin, cluster.nodes, out);

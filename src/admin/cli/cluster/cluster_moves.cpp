@@ -17,6 +17,7 @@
 #include "admin/cli/text/table.hpp"
 #include "admin/operations/cluster_mover.hpp"
 #include "admin/operations/cluster_placement.hpp"
+#include "admin/operations/min_in_sync.hpp"
 #include "server/balance/plan.hpp"
 
 namespace moldau::cli {
@@ -63,6 +64,8 @@ struct move_command {
   /// These brokers are cordoned, and the plan is repeated until they are empty.
   std::set<broker_id> drained;
   bool elects_all_leaders = false;
+  /// The chosen topics end with three or more replicas.
+  bool raises_min_in_sync = false;
 };
 
 json moves_to_json(const std::vector<balance::move>& moves) {
@@ -190,6 +193,25 @@ int end_moves(const context& in, cluster_mover& mover, const result<void>& moved
   return exit_moves_interrupted;
 }
 
+/// Also covers topics that didn't move in this run, because an interrupted run may have moved them.
+result<void> raise_min_in_sync(const context& in, client::admin& admin, const move_arguments& told,
+                               const placement& found) {
+  std::set<std::string> topics(told.topics.begin(), told.topics.end());
+  if (topics.empty()) {
+    for (const balance::partition& one : found.cluster.partitions) topics.insert(one.name.topic);
+  }
+  for (const balance::partition& one : found.cluster.partitions) {
+    // The higher minimum must not block writes while two replicas are away.
+    if (one.out_of_sync.size() + 2 > std::max<std::size_t>(one.replicas.size(), 3)) topics.erase(one.name.topic);
+  }
+  const auto running = std::ranges::find_if(found.cluster.brokers, &balance::broker::is_up);
+  if (running == found.cluster.brokers.end()) return {};
+  MOLDAU_TRY_ASSIGN(const auto raised, operations::raise_default_min_in_sync(admin, running->id, topics));
+  if (!raised.empty() && in.output != output_form::json)
+    fmt::print("set min.insync.replicas=2 on {}\n", counted(raised.size(), "topic", "topics"));
+  return {};
+}
+
 int plan_and_move(const context& in, const move_arguments& told, const move_command& command) {
   move_interruption interruption;
   auto admin = connect_to_cluster(in);
@@ -218,6 +240,10 @@ int plan_and_move(const context& in, const move_arguments& told, const move_comm
     moved = drain_latecomers(mover, *admin, command.drained, with, *found, plan->moves);
   if (moved && command.elects_all_leaders) moved = mover.elect_leaders(std::nullopt);
   const int code = end_moves(in, mover, moved);
+  if (code == exit_ok && command.raises_min_in_sync) {
+    if (const auto raised = raise_min_in_sync(in, *admin, told, *found); !raised)
+      return report(in, raised.error(), "the replicas are added, but min.insync.replicas isn't raised");
+  }
   if (code != exit_ok || in.output == output_form::json) return code;
   if (!plan->moves.empty() || !found->ongoing.empty()) fmt::print("all moves are done\n");
   for (const broker_id id : command.drained) {
@@ -279,7 +305,7 @@ int cluster_replicate(const context& in, const move_arguments& told) {
     const auto change = told.lower ? balance::plan_reduction : balance::plan_replication;
     return change(of, told.factor, {told.topics.begin(), told.topics.end()}, with);
   };
-  return plan_and_move(in, told, {.plan = plan});
+  return plan_and_move(in, told, {.plan = plan, .raises_min_in_sync = !told.lower && told.factor >= 3});
 }
 
 int cluster_moves(const context& in, const move_arguments& told) {
