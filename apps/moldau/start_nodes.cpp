@@ -4,9 +4,11 @@
 
 #include <algorithm>
 #include <cstdlib>
+#include <filesystem>
 #include <map>
 #include <string>
 #include <string_view>
+#include <system_error>
 #include <vector>
 
 #include "admin/cli/context.hpp"
@@ -81,9 +83,22 @@ std::vector<std::string> arguments_of(const cli::start_arguments& told, int numb
   return out;
 }
 
+/// Whether the nodes would begin a second, empty cluster inside the log directory of a single node.
+bool would_hide_single_node(const cli::start_arguments& told) {
+  std::error_code ignored;
+  return !told.overrides.contains("log.dirs") && std::filesystem::exists("moldau-data/meta.properties", ignored) &&
+         !std::filesystem::exists("moldau-data/1", ignored);
+}
+
 }  // namespace
 
 int start_nodes(const cli::start_arguments& told) {
+  if (would_hide_single_node(told)) {
+    cli::io::tell(
+        "moldau: ./moldau-data has a single node's data, and --nodes would start another, empty cluster inside it. Run "
+        "the command in another folder\n");
+    return cli::exit_failed;
+  }
   const std::vector<node_ports> ports = free_ports(told.nodes);
   if (std::ssize(ports) < told.nodes) {
     cli::io::tell(fmt::format("moldau: there are not enough free ports for {} nodes\n", told.nodes));

@@ -42,6 +42,14 @@ class StartNodes(ClusterTest):
         process.send_signal(signal.SIGINT)
         self.assertEqual(process.wait(TIMEOUT_SECONDS), 0, self.said())
 
+    def test_a_single_nodes_folder_is_refused(self):
+        data = self.folder / "moldau-data"
+        data.mkdir()
+        (data / "meta.properties").touch()
+        self.assertEqual(self.launch().wait(TIMEOUT_SECONDS), 1, self.said())
+        self.assertIn("another folder", self.said())
+        self.assertEqual([path.name for path in data.iterdir()], ["meta.properties"])
+
     def test_a_node_that_dies_is_reported_and_the_others_go_on(self):
         process = self.launch()
         servers = self.servers()
