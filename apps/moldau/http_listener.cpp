@@ -4,12 +4,16 @@
 
 #include <algorithm>
 #include <utility>
+#include <vector>
 
+#include "core/base/hosts.hpp"
+#include "core/config/text.hpp"
 #include "core/config/users_file.hpp"
 #include "core/security/basic_login.hpp"
 #include "core/security/tls/https.hpp"
 #include "server/broker/authentication/node_security.hpp"
 #include "server/broker/node.hpp"
+#include "start.hpp"
 
 namespace moldau::app {
 namespace {
@@ -34,6 +38,17 @@ result<void> read_listener_tls(rt::world& world, const config::broker_config& co
   MOLDAU_TRY_ASSIGN(into.secure,
                     security::tls::reloading_https(world, std::move(settings), security::tls::side::server));
   return {};
+}
+
+rt::task<std::optional<http::login_refusal>> refuse_unless_logged_in(rt::task<std::optional<http::login_refusal>> login,
+                                                                     const http::request& head) {
+  auto refusal = co_await std::move(login);
+  if (refusal || !head.user.empty()) co_return refusal;
+  co_return http::login_refusal{
+      .status = 403,
+      .message = fmt::format("The host name {:?} is refused, because this port is on loopback and the request has no "
+                             "login. Use localhost, and let a reverse proxy send that as the Host header",
+                             head.header("Host").value_or(""))};
 }
 
 }  // namespace
@@ -62,6 +77,23 @@ result<std::optional<http_listener>> read_http_listener(rt::world& world, const 
     MOLDAU_TRY(security::check_password_hashes(out.users));
   }
   return out;
+}
+
+http::login_check unless_rebound(const broker::node& node, const http_listener& listener, http::login_check login,
+                                 bool checks_posts) {
+  if (listener.url.is_https || !base::is_loopback(listener.url.server.host)) return login;
+  std::vector<std::string> own_names{host_name()};
+  for (const broker::advertised_listener& one : node.listeners()) own_names.push_back(one.host);
+  return [own_names = std::move(own_names), login = std::move(login), checks_posts](http::request& head,
+                                                                                    std::string address) {
+    const auto name = base::dns_name_in_host_header(head.header("Host").value_or(""));
+    const auto is_requested = [&](const std::string& own) { return config::equal_ignoring_case(own, *name); };
+    // Browsers always send a Host.
+    if (!name || name->empty() || std::ranges::any_of(own_names, is_requested) ||
+        (!checks_posts && head.verb == http::method::post))
+      return login(head, std::move(address));
+    return refuse_unless_logged_in(login(head, std::move(address)), head);
+  };
 }
 
 bool has_only_plaintext_listeners(const config::broker_config& config) {

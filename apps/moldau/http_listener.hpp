@@ -7,6 +7,7 @@
 
 #include "core/config/broker_config.hpp"
 #include "core/http/client.hpp"
+#include "core/http/login.hpp"
 #include "core/security/basic_auth.hpp"
 
 namespace moldau::broker {
@@ -36,6 +37,12 @@ struct http_listener {
 [[nodiscard]] result<std::optional<http_listener>> read_http_listener(rt::world& world,
                                                                       const config::broker_config& config,
                                                                       const http_listener_properties& names);
+
+/// Runs `login`, which isn't empty. If the listener is plain HTTP on loopback, it then refuses an anonymous request for
+/// a host name that isn't this node's, because a web page can point its own name at loopback (DNS rebinding). With
+/// `checks_posts` false, the port must itself refuse the POST requests of web pages.
+[[nodiscard]] http::login_check unless_rebound(const broker::node& node, const http_listener& listener,
+                                               http::login_check login, bool checks_posts = true);
 
 [[nodiscard]] bool has_only_plaintext_listeners(const config::broker_config& config);
 

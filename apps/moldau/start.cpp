@@ -83,12 +83,6 @@ std::string full_path(const std::string& path) {
   return gone ? path : full.lexically_normal().string();
 }
 
-std::string host_name() {
-  std::array<char, 256> name{};
-  if (::gethostname(name.data(), name.size() - 1) != 0) return "localhost";
-  return name.data();
-}
-
 void print(base::log_level level, std::span<const config::mistake> mistakes, std::string_view file) {
   const std::string_view severity = level == base::log_level::error ? "error" : "warning";
   for (const config::mistake& one : mistakes)
@@ -336,6 +330,12 @@ class run {
 };
 
 }  // namespace
+
+std::string host_name() {
+  std::array<char, 256> name{};
+  if (::gethostname(name.data(), name.size() - 1) != 0) return "localhost";
+  return name.data();
+}
 
 int start(const cli::start_arguments& options) {
   if (options.nodes > 0) return start_nodes(options);

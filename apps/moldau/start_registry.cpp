@@ -175,7 +175,7 @@ result<void> registry_port::start(broker::node& node, const config::broker_confi
       return http_produce::rights_of_producer({node, request}, std::move(topic));
     };
   }
-  options.login = http_produce::unless_blocked(node, std::move(options.login));
+  options.login = unless_rebound(node, listener, http_produce::unless_blocked(node, std::move(options.login)));
   auto made = std::make_unique<registry::service>(node.main_world(), std::move(options));
   if (const auto opened = made->listen(listener.url.server); !opened) {
     return bad_registry_setting(fmt::format("{}. Change moldau.schema.registry.listener, or stop what listens on {}.",

@@ -71,6 +71,10 @@ result<void> rest_port::start(broker::node& node, registry_port& registry) {
   state_->options.admits_anonymous = [&node, &own = state_->listener] {
     return admits_anonymous(*node.view().config, own, is_open_to_anonymous_clients(node));
   };
+  // The port refuses every POST of a web page, so webhooks may come through a reverse proxy with a name of its own.
+  state_->options.guard_login = [&node, &own = state_->listener](http::login_check login) {
+    return unless_rebound(node, own, std::move(login), false);
+  };
   state_->options.writer =
       std::make_unique<http_producer>(node, state_->options.request_bytes_max, state_->options.timeout_ms);
   auto made = std::make_unique<http_produce::service>(node, std::move(state_->options));

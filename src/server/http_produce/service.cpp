@@ -55,7 +55,8 @@ http::server::options produce_server_options(broker::control_plane& node, const 
       .error_response = [](int status, std::string_view sentence) { return error_response(status, sentence); },
       .secure = chosen.secure,
       .check_access = check_sender,
-      .check_login = unless_blocked(node, cluster_login(node, chosen.users, chosen.admits_anonymous)),
+      .check_login =
+          chosen.guard_login(unless_blocked(node, cluster_login(node, chosen.users, chosen.admits_anonymous))),
       .decode_body = &decompress_body,
       .on_response = http::count_responses(metrics, "moldau_rest"),
       .observer = producer_audit_events(node).observer()};
@@ -95,6 +96,7 @@ service::service(broker::control_plane& of, options chosen)
     : node_(of),
       options_(std::move(chosen)),
       large_schemas_(of.main_world()),
+      large_bodies_(of.main_world()),
       metrics_(of.registry()),
       dropped_(metrics_),
       server_(of.main_world(), produce_server_options(of, options_, metrics_)) {
@@ -228,6 +230,9 @@ rt::task<http::response> service::produce(const http::request& request, request_
   const user_rights rights(node_, request);
   if (const auto refused = check_topic(topic, rights)) co_return error_response(*refused);
   if (auto refused = check_quota(broker::quota_kind::produce, rights)) co_return *std::move(refused);
+  // The records can be counted only once they are built, so such bodies take turns. A record takes at least two bytes.
+  std::optional<storage::async_mutex::guard> turn;
+  if (request.body.size() / 2 > covered_records_max(request.body.size())) turn.emplace(co_await large_bodies_.lock());
   auto parsed = co_await world.offload([&] { return time.measure([&] { return parse(request); }); });
   if (!parsed) co_return error_response(parsed.error());
   const std::size_t count = parsed->records.size();
@@ -239,6 +244,7 @@ rt::task<http::response> service::produce(const http::request& request, request_
     out.headers.emplace_back("Retry-After", "1");
     co_return out;
   }
+  turn.reset();
   registry_call registry;
   if (options_.registry) registry = std::bind_front(options_.registry, std::cref(request));
   co_await encode_with_schemas(world, registry, large_schemas_, topic, parsed->records, time);

@@ -39,6 +39,8 @@ class service {
     security::basic_users users = {};
     /// Asked for each request without credentials, because the node's listeners may change. Empty: never.
     std::function<bool()> admits_anonymous = {};
+    /// Adds further checks to the login.
+    std::function<http::login_check(http::login_check)> guard_login = std::identity();
     std::size_t request_bytes_max = 0;
     std::int64_t timeout_ms = 0;
     std::unique_ptr<http_produce::writer> writer = {};
@@ -76,6 +78,8 @@ class service {
   broker::control_plane& node_;
   const options options_;
   storage::async_mutex large_schemas_;
+  /// Held while a body is parsed whose records its bytes may not cover.
+  storage::async_mutex large_bodies_;
   base::metrics& metrics_;
   dropped_records dropped_;
   /// See `uncovered_records_max`.

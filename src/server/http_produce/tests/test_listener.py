@@ -7,6 +7,7 @@ import http.client
 import json
 import shutil
 import signal
+import socket
 import tempfile
 import unittest
 from concurrent.futures import ThreadPoolExecutor
@@ -271,6 +272,20 @@ class OpenNode(unittest.TestCase):
         status, done = ask(f"{self.url}/topics/chunks", {"records": records}, V2("json"))
         self.assertEqual((status, [one["offset"] for one in done["offsets"]]), (200, list(range(14_000))))
 
+    def test_a_page_that_points_its_name_at_loopback_is_refused(self):
+        page = {"Host": "rebound.example:8081"}
+        for url in (f"{self.url}/topics", f"{self.registry}/subjects"):
+            self.assertEqual(ask(url, headers=page)[0], 403)
+            for own in ("localhost:8081", "[::1]:8081", socket.gethostname()):
+                self.assertEqual(ask(url, headers={"Host": own})[0], 200)
+        page["Origin"] = "http://rebound.example:8081"
+        self.assertEqual(ask(f"{self.registry}/subjects", headers=page | basic("stranger"))[0], 403)
+        self.assertEqual(ask(f"{self.registry}/subjects/rebound/versions", {"schema": AVRO}, headers=page)[0], 403)
+        self.assertEqual(ask(f"{self.url}/topics/rebound", {}, headers=page)[0], 403)
+
+    def test_a_webhook_may_come_through_a_proxy_with_another_name(self):
+        self.assertEqual(ask(f"{self.url}/topics/proxied", {}, headers={"Host": "hooks.example"})[0], 200)
+
     def test_the_guard(self):
         url = f"{self.url}/topics/guarded"
         self.assertEqual(ask(url, {}, headers={"Origin": self.url})[0], 403)
@@ -294,6 +309,11 @@ class SecuredPorts(unittest.TestCase):
         cluster.allow("writer", "Write", "--topic", "shop", "--prefix")
         cluster.allow("reader", "Read", "--topic", "shop")
         cluster.tool("topic", "create", "shop")
+
+    def test_a_request_with_a_login_may_have_any_host_name(self):
+        for url in (f"{self.url}/topics", f"{self.registry}/subjects"):
+            self.assertEqual(ask(url, headers={"Host": "proxy.example"})[0], 401)
+            self.assertEqual(ask(url, headers={"Host": "proxy.example"} | basic("reader"))[0], 200)
 
     def test_a_producer_needs_a_login_and_the_right_to_write(self):
         url, provider = f"{self.url}/topics/shop", self.cluster.provider
