@@ -12,6 +12,7 @@ if(NOT MOLDAU_SANITIZE)
   moldau_test(faults.idle_memory UNITTEST test_network.Network.test_ten_thousand_idle_connections ${common}
               ENVIRONMENT MOLDAU_OPTIMISED=1)
   moldau_test(faults.compaction_memory UNITTEST test_memory_limits.Compaction ${common})
+  moldau_test(faults.input_memory UNITTEST test_memory_limits.LargeInputs ${common})
   moldau_test(faults.small_requests UNITTEST test_small_requests ${common})
   moldau_test(faults.stalled_tls SLOW UNITTEST test_memory_limits.StalledTlsConsumers ${common})
   # The sanitizer needs descriptors of its own.

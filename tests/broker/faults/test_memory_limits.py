@@ -1,14 +1,19 @@
-"""Compaction and TLS connections stay within the memory budget."""
+"""Compaction, TLS connections and HTTP producers stay within the memory budget. The tool reports a lack of memory."""
 
 import contextlib
+import http.client
+import os
 import resource
 import socket
 import ssl
+import subprocess
 import unittest
+from concurrent.futures import ThreadPoolExecutor
 
 import wire
 from testbed.cases import FaultTest
 from testbed.certificates import Authority
+from testbed.node import Node
 from testbed.ports import free_ports
 
 MIB = 1 << 20
@@ -77,6 +82,34 @@ class StalledTlsConsumers(FaultTest):
             growth_mb, peak_mb = broker.memory_mb("RssAnon") - before_mb, broker.memory_mb("VmHWM")
         print(f"{self.COUNT} stalled consumers took {growth_mb:.0f} MiB; the node's peak was {peak_mb:.0f} MiB")
         self.assertLess(peak_mb, BUDGET_MB)
+
+
+class LargeInputs(FaultTest):
+    def test_concurrent_requests_of_many_short_lines_stay_within_the_budget(self):
+        *ports, rest = free_ports(3)
+        broker = self.enterContext(Node("moldau", self.folder, {"moldau.rest.listener": f"http://127.0.0.1:{rest}"}, ports))
+        self.until("the port is open", lambda: "HTTP producers on" in broker.said())
+        self.tool(broker, "topic", "create", "lines", "-p", 1)
+
+        def post(_):
+            with contextlib.closing(http.client.HTTPConnection("127.0.0.1", rest, timeout=120)) as connection:
+                connection.request("POST", "/topics/lines/lines", b"1\n" * 99_999)
+                response = connection.getresponse()
+                response.read()
+                return response.status
+
+        with ThreadPoolExecutor(16) as pool:
+            statuses = set(pool.map(post, range(16)))
+        self.assertEqual(statuses - {503}, {200})
+        self.assertLess(broker.memory_mb("VmHWM"), 256)
+
+    def test_produce_fails_if_a_line_does_not_fit_into_its_memory(self):
+        broker = self.broker_on(self.folder).start()
+        done = subprocess.run([os.environ["MOLDAU_BIN"], "-b", broker.bootstrap, "produce", "lines", "/dev/zero"],
+                              preexec_fn=lambda: resource.setrlimit(resource.RLIMIT_DATA, (128 * MIB, 128 * MIB)),
+                              capture_output=True, text=True, timeout=60)
+        self.assertEqual(done.returncode, 1, done.stderr)
+        self.assertIn("/dev/zero: Cannot allocate memory", done.stderr)
 
 
 if __name__ == "__main__":

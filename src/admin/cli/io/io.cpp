@@ -37,10 +37,10 @@ class file_input final : public input {
     const ssize_t size = ::getdelim(&line, &room, static_cast<unsigned char>(delimiter), file_);
     const int code = errno;
     const std::unique_ptr<char, decltype(&std::free)> owner(line, &std::free);
-    if (size < 0) {
-      if (std::ferror(file_) != 0) return fail(errc::io_error, fmt::format("{}: {}", path_, std::strerror(code)));
-      return false;
-    }
+    // A read error may return part of a line, and a lack of memory sets neither of the stream's flags.
+    if (std::ferror(file_) != 0 || (size < 0 && std::feof(file_) == 0))
+      return fail(errc::io_error, fmt::format("{}: {}", path_, std::strerror(code)));
+    if (size < 0) return false;
     std::string_view piece(line, static_cast<std::size_t>(size));
     const bool is_first = std::exchange(read_, read_ + piece.size()) == 0;
     constexpr std::string_view utf8_mark = "\xEF\xBB\xBF";
