@@ -8,6 +8,7 @@
 #include "server/replica/partition.hpp"
 #include "tests/sim/broker_group.hpp"
 #include "tests/sim/client_transaction_workload.hpp"
+#include "tests/sim/queue_workload.hpp"
 
 namespace moldau::scenarios {
 namespace {
@@ -40,7 +41,8 @@ rt::task<void> write_year_old_record(client::client_options to_cluster, std::int
 }
 
 void expect_topics_fit(const metadata::image& cluster, std::size_t nodes) {
-  for (const char* name : {"in", "out", "history", "__consumer_offsets", "__transaction_state"}) {
+  for (const char* name : {"in", "out", "history", "jobs", "dlq.workers", "__consumer_offsets", "__transaction_state",
+                           "__share_group_state"}) {
     SCOPED_TRACE(name);
     const metadata::topic* topic = cluster.find_topic(name);
     ASSERT_NE(topic, nullptr);
@@ -68,7 +70,7 @@ void expect_old_record_survives_retention(testing::sim::simulator& world, broker
 
 class ClusterWithoutSettings : public ::testing::TestWithParam<std::size_t> {};
 
-TEST_P(ClusterWithoutSettings, KeepsEveryCommittedRecordAndNoAbortedOne) {
+TEST_P(ClusterWithoutSettings, KeepsEveryCommittedRecordAndJobAndNoAbortedRecord) {
   const std::size_t nodes = GetParam();
   for (std::uint64_t seed = 1; seed <= count_default_seeds() && !HasFailure(); ++seed) {
     SCOPED_TRACE(fmt::format("seed {}", seed));
@@ -79,7 +81,9 @@ TEST_P(ClusterWithoutSettings, KeepsEveryCommittedRecordAndNoAbortedOne) {
     const client::client_options to_cluster{
         .bootstrap_servers = brokers.addresses(), .request_timeout_ms = 3'000, .world = moldau::world(app.core())};
     brokers.start();
-    world.run(app, create_default_topics(to_cluster, {"in", "history"}));
+    world.run(app, create_default_topics(to_cluster, {"in", "history", "jobs"}));
+    client::queue_workload queue(world, app, to_cluster);
+    queue.send_jobs();
     world.run(app, write_year_old_record(to_cluster, app.wall_ms()));
 
     const std::size_t victim = world.random().below(nodes);
@@ -92,6 +96,7 @@ TEST_P(ClusterWithoutSettings, KeepsEveryCommittedRecordAndNoAbortedOne) {
     world.run(app, create_default_topics(to_cluster, {"out"}));
     client::transaction_workload load(world, app, to_cluster);
     load.start();
+    queue.start_workers();
     const auto await_progress = [&] {
       const std::size_t committed = load.count("committed");
       const std::size_t aborted = load.count("aborted");
@@ -100,9 +105,13 @@ TEST_P(ClusterWithoutSettings, KeepsEveryCommittedRecordAndNoAbortedOne) {
           << "no progress";
     };
     await_progress();
+    queue.await_first_deliveries();
     EXPECT_TRUE(brokers.all_ready());
     EXPECT_TRUE(brokers.live_until([&] { return brokers.find_gap().empty(); }, 2min)) << brokers.find_gap();
 
+    // The node dies while some jobs are locked, and others wait for their next delivery.
+    queue.send_jobs();
+    queue.await_first_deliveries();
     testing::sim::host& struck = brokers.at(world.random().below(nodes)).host();
     struck.kill();
     if (nodes >= 3) {
@@ -111,6 +120,7 @@ TEST_P(ClusterWithoutSettings, KeepsEveryCommittedRecordAndNoAbortedOne) {
     }
     EXPECT_TRUE(brokers.all_ready());
     load.finish_and_check();
+    queue.finish_and_check();
 
     EXPECT_TRUE(brokers.live_until([&] { return brokers.find_gap().empty(); }, 2min)) << brokers.find_gap();
     expect_topics_fit(*brokers.newest_image(), nodes);
