@@ -25,14 +25,14 @@ import sys
 import threading
 import time
 from collections.abc import Iterator
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from pathlib import Path
 from random import Random
 
 from bench import machine
 from bench.connect import Worker
 from bench.figures import OURS, Figures, Pass, make_parser
-from bench.method import check_output
+from bench.method import check_output, format_number
 from testbed.servers.databases import PASSWORD, Postgres
 from testbed.serving import Service
 
@@ -43,6 +43,15 @@ SUBSCRIBERS = 1000
 CHANGES = 1000
 VIEW = "SELECT id, 'customer ' || id AS name, count(*) AS orders, sum(amount)::BIGINT AS total FROM orders GROUP BY id"
 QUERIES = {"serve.top": "SELECT * FROM totals ORDER BY total DESC LIMIT 20", "serve.sum": "SELECT sum(total) FROM totals"}
+# Each row's comparison and bound, and whether it is about the ratio to PostgreSQL.
+AIMS = {
+    **{f"serve.lookups.{mode}": ("≥", 2, True) for mode in ("prepared", "simple", "http")},
+    "serve.lookup_p99": ("≤", 2, False),
+    "serve.top": ("≤", 0.5, True),
+    "serve.sum": ("≤", 0.5, True),
+    "serve.subscribers_p99": ("≤", 100, False),
+    "serve.load": ("≤", 3, False),
+}
 
 
 class TunedPostgres(Postgres):
@@ -62,6 +71,14 @@ class Workloads:
     postgres: Postgres
     rows: int
     seconds: int
+    # The sum that each contender's table should have.
+    sums: dict[str, int] = field(default_factory=dict)
+
+    def check_sum(self, who: str) -> None:
+        """The wait also ends the view's backlog before the next pass."""
+        query = QUERIES["serve.sum"]
+        found = self.service.rows(query, wait=True)[0][0] if who == OURS else int(self.postgres.run(query))
+        check_output(f"the sum in {who}", self.sums.setdefault(who, found), found)
 
     @contextlib.contextmanager
     def changing(self, who: str) -> Iterator[None]:
@@ -78,7 +95,8 @@ class Workloads:
             due = time.monotonic()
             while not ended.wait(max(0.0, due - time.monotonic())):
                 due += 0.1
-                ids = [0, *(chance.randrange(self.rows) for _ in range(CHANGES - 1))]
+                ids = [0, *chance.sample(range(1, self.rows), CHANGES - 1)]
+                self.sums[who] += 7 * CHANGES
                 process.stdin.write(
                     "".join(f'{{"id":{one},"amount":7}}\n' for one in ids)
                     if who == OURS
@@ -97,6 +115,7 @@ class Workloads:
                 ended.set()
                 thread.join()
         check_output("the writer's exit status", 0, process.returncode)
+        self.check_sum(who)
 
     def count_cpu_seconds(self, who: str) -> float:
         """PostgreSQL's are those of the backends that have ended, so they leave out the changes. Ours include them."""
@@ -181,6 +200,9 @@ class Workloads:
         return {"serve.lookup_p99": find_p99(delays)}
 
     def query(self, row: str, who: str) -> dict[str, float]:
+        # A new process starts its engine, and each column's first scan fills a cache.
+        if who == OURS:
+            self.service.rows(QUERIES[row])
         with self.changing(who):
             return {row: float(re.findall(r"latency average = ([\d.]+)", self.run_pgbench(who, QUERIES[row])[1])[0])}
 
@@ -236,8 +258,12 @@ def measure(bench: Figures, rows: int) -> None:
             f"FROM generate_series(0::BIGINT, {rows - 1}) id;"
             f"CREATE TABLE totals AS {VIEW}; ALTER TABLE totals ADD PRIMARY KEY (id); VACUUM ANALYZE;"
         )
-        check_output("the sum", int(postgres.run(QUERIES["serve.sum"])), service.rows(QUERIES["serve.sum"])[0][0])
-        work = Workloads(folder, broker, service, postgres, rows, 2 if bench.options.quick else 10)
+        work = Workloads(folder, broker, service, postgres, rows, 2 if bench.options.quick else 3)
+        work.check_sum(POSTGRES)
+        work.sums[OURS] = work.sums[POSTGRES]
+        work.check_sum(OURS)
+        top = f"SELECT sum(total) FROM ({QUERIES['serve.top']}) best"
+        check_output("the sum of the top 20", int(postgres.run(top)), service.rows(top)[0][0])
         bench.peers = (POSTGRES,)
         both = [OURS, POSTGRES]
         passes: tuple[tuple[str, list[str], Pass], ...] = (
@@ -254,6 +280,15 @@ def measure(bench: Figures, rows: int) -> None:
             if bench.wanted(row):
                 with bench.attempt(row):
                     bench.measure(contenders, run_pass)
+    say_aims(bench)
+
+
+def say_aims(bench: Figures) -> None:
+    for row, (comparison, bound, is_ratio) in AIMS.items():
+        if rounds := bench.figures.get(row):
+            figure = statistics.median(rounds[OURS]) / (statistics.median(rounds[POSTGRES]) if is_ratio else 1)
+            is_met = figure >= bound if comparison == "≥" else figure <= bound
+            bench.say(f"aim {row} {comparison} {bound}: {'met' if is_met else 'MISSED'} with {format_number(figure)}")
 
 
 def main() -> int:
