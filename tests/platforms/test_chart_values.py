@@ -65,6 +65,8 @@ class Values(unittest.TestCase):
             ({"console": {"oidc": {"clientId": "console"}}}, "auth.oauth for the same provider"),
             ({"auth": {"oauth": {"jwksUrl": "https://login.example/keys"}}}, "needs jwksUrl, issuer and audience"),
             ({"nodeTls": {"secret": "s"}, "tls": {"secret": "s"}}, "a Secret of its own"),
+            ({"serve": {"enabled": True}, "tls": {"enabled": False}}, "serve.enabled needs tls.enabled"),
+            ({"serve": {"origins": ["*"]}}, "origins"),
             ({"mirror": {"enabled": True}}, "needs source.bootstrap.servers"),
             ({"external": {**outside, "type": "LoadBalancer", "tlsSecret": "s"}}, "with {id}"),
             ({"external": {**outside, "sourceRanges": ["192.0.2.0/24"], "tlsSecret": "s"}}, "sourceRanges"),
@@ -81,6 +83,9 @@ class Values(unittest.TestCase):
             ({"storage": {"size": "512Mi"}}, 'storage: "512Mi"'),
             ({"resources": {"cpu": "700m", "cpuLimit": 0.7}}, 'cpu: "0.7"'),
             ({"resources": {"cpu": 0.7, "cpuLimit": "700m"}}, 'cpu: "700m"'),
+            *(({"serve": {"enabled": True, "origins": ["https://app.example"]}}, text)
+              for text in ("--allow-origin=https://app.example\n", "sasl.username=moldau-console\n",
+                           "deployments/kafka-serve")),
             ({"fsGroup": 0}, "fsGroup: 0\n"),
             ({"config": {"moldau.rest.listener": "http://:8082"}}, "moldau.rest.listener=http://:8082\n"),
             ({"schemaRegistry": {"enabled": True}, "config": {"moldau.schema.registry.compatibility": "FULL"}},

@@ -1,5 +1,5 @@
 # shellcheck shell=bash disable=SC2154 # broker.sh declares the array.
-# The image's health check: asks the broker or worker that runs in this container. An open port proves nothing, because
+# The image's health check: asks the broker, worker or service that runs in this container. An open port proves nothing, because
 # the kernel accepts connections also for a process that is frozen or still starting.
 
 # curl's exit codes for a server that asks for a client certificate, which the check doesn't have.
@@ -84,6 +84,14 @@ check_worker() {
   fi
 }
 
+# check_service ARGUMENT...: takes the arguments of `moldau serve`.
+check_service() {
+  local address=127.0.0.1:8084 scheme=http
+  if [[ " $*" =~ \ --http[\ =]([^ ]+) ]]; then address=${BASH_REMATCH[1]}; fi
+  if [[ " $*" =~ \ --tls[\ =] ]]; then scheme=https; fi
+  [ "$address" = off ] || ask --fail "$scheme://$(local_address "$address")/health" || [[ $? =~ $tls_refusals && $scheme == https ]]
+}
+
 # Exits with 0 or 1: Docker reserves the other codes.
 check_health() {
   local process words is_starting=false
@@ -99,6 +107,8 @@ check_health() {
       (check_broker "$process" "${words[@]:2}") && exit 0
     elif [[ ${words[1]} == connect && ${words[2]:-} =~ ^(distributed|standalone)$ && -n ${words[3]:-} ]]; then
       (cd "$process/cwd" 2>/dev/null || true; check_worker "${words[3]}") && exit 0
+    elif [ "${words[1]}" = serve ]; then
+      check_service "${words[@]:2}" && exit 0
     else
       continue
     fi

@@ -66,7 +66,7 @@ nodeTls:
   # A Secret with tls.crt, tls.key and ca.crt, for CN=moldau-node and *.NAME-pods.NAMESPACE.svc.cluster.local. Generated if empty.
   secret: ""
 
-# TLS for clients, the schema registry, HTTP producers, Connect's REST and the console.
+# TLS for clients, the schema registry, HTTP producers, Connect's REST, the console and `moldau serve`.
 tls:
   enabled: true
   # A Secret with tls.crt, tls.key and ca.crt. Generated if empty.
@@ -147,6 +147,20 @@ console:
   resources:
     memory: 256Mi
     cpu: 50m
+    cpuLimit: ""
+
+# `moldau serve`: views over HTTPS and PostgreSQL's protocol, for any Kafka user with Read. It needs tls and auth.
+serve:
+  enabled: false
+  replicas: 1
+  # Host names that HTTP clients use, besides localhost and the Service's.
+  hosts: []
+  # Sites whose pages may call it, such as https://app.example.
+  origins: []
+  resources:
+    # The copies get a quarter, and go to disk beyond that.
+    memory: 1Gi
+    cpu: 100m
     cpuLimit: ""
 
 # Makes this cluster a standby of another: `moldau mirror --keep-offsets`.

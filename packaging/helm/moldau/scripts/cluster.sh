@@ -111,9 +111,8 @@ delete_removed_users() {
     change_record remove "$name"
   done
   # Without its pods, nothing would replace the password of such a super user.
-  for name in connect console; do
-    [[ "$OTHER_WORKLOADS " == *"-$name "* ]] || delete_user "moldau-$name"
-  done
+  [[ "$OTHER_WORKLOADS " == *"-connect "* ]] || delete_user moldau-connect
+  [[ "$OTHER_WORKLOADS " =~ -(console|serve)\  ]] || delete_user moldau-console
 }
 
 # update_user NAME:SECRET:KEY: sets the password, unless this pod has already set the same.

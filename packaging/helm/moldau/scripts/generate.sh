@@ -28,7 +28,7 @@ generate_node_tls() {
 
 generate_tls() {
   local service names=("*.$POD_DOMAIN" localhost)
-  for service in "$NAME"{,-connect,-console}; do
+  for service in "$NAME"{,-connect,-console,-serve}; do
     names+=("$service"{,".$NAMESPACE",".$NAMESPACE.svc",".${POD_DOMAIN#*.}"})
   done
   issue_certificate "$NAME" "${names[@]}"

@@ -66,7 +66,7 @@ are_others_current() {
 # kubectl apply deletes nothing.
 check_disabled_workloads() {
   local name workload
-  for name in "statefulsets/$NAME-connect" "deployments/$NAME"-{console,mirror}; do
+  for name in "statefulsets/$NAME-connect" "deployments/$NAME"-{console,serve,mirror}; do
     [[ " $OTHER_WORKLOADS " != *" $name "* ]] || continue
     workload=$(kubernetes GET "$apps_path/$name") || [ $? = "$not_found" ]
     [ "$(field metadata.labels.moldau/cluster "$workload")" != "$NAME" ] ||

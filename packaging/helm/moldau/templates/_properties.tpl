@@ -161,8 +161,12 @@ listeners.https.ssl.truststore.location=/etc/moldau/tls/client/ca.crt
 {{/* Prints "true" if the console acts as each of its users, and not as a super user. */}}
 {{- define "moldau.consoleHasUsers" }}{{ if or .Values.console.login (.Values.console.oidc).clientId }}true{{ end }}{{ end }}
 
-{{- define "moldau.consoleProperties" -}}
-{{- $hasUsers := include "moldau.consoleHasUsers" . -}}
+{{- define "moldau.consoleProperties" }}{{ include "moldau.readerProperties" (list . (include "moldau.consoleHasUsers" .)) }}{{ end }}
+
+{{/* (root, hasUsers): the clients of the console and of `moldau serve`. Unless hasUsers is set, they log in as moldau-console. */}}
+{{- define "moldau.readerProperties" -}}
+{{- $hasUsers := last . -}}
+{{- with first . -}}
 {{ include "moldau.providers" . }}
 {{- include "moldau.clientSecurity" (list . "" (empty $hasUsers | ternary "moldau-console" "")) }}
 {{- if (.Values.schemaRegistry).enabled }}
@@ -173,6 +177,7 @@ schema.registry.ssl.truststore.location=/etc/moldau/tls/client/ca.crt
 {{- if and .Values.auth.enabled (not $hasUsers) }}
 basic.auth.credentials.source=USER_INFO
 basic.auth.user.info=moldau-console:${dir:/etc/moldau/passwords:moldau-console}
+{{- end }}
 {{- end }}
 {{- end }}
 {{ end }}

@@ -13,6 +13,7 @@
 {{- $hosts = concat $hosts (list (printf "%s-connect.%s" $name $services) (printf "%s-connect-%d.%s" $name . $pods)) }}
 {{- end }}
 {{- if .Values.console.enabled }}{{ $hosts = append $hosts (printf "%s-console.%s" $name $services) }}{{ end }}
+{{- if (.Values.serve).enabled }}{{ $hosts = append $hosts (printf "%s-serve.%s" $name $services) }}{{ end }}
 {{- $certificates := list (printf "node:%s:" (include "moldau.nodeSecret" .)) }}
 {{- with .Values.external.tlsSecret }}
 {{- $certificates = append $certificates (printf "external:%s:%s" . (uniq $outsideHosts | join ",")) }}
@@ -28,7 +29,7 @@
 {{- $admin := printf "admin:%s:admin" $generated }}
 {{- with .Values.auth.adminSecret }}{{ $admin = printf "admin:%s:password" . }}{{ end }}
 {{- $passwords := list }}
-{{- if or .Values.connect.workers .Values.console.enabled }}
+{{- if or .Values.connect.workers .Values.console.enabled (.Values.serve).enabled }}
 {{- $passwords = list $admin }}
 {{- range list "moldau-connect" "moldau-console" }}{{ $passwords = append $passwords (printf "%s:%s:%s" . $generated .) }}{{ end }}
 {{- end }}
@@ -55,6 +56,7 @@
 {{- $name := include "moldau.fullname" . }}
 {{- if .Values.connect.workers }} statefulsets/{{ $name }}-connect{{ end }}
 {{- if .Values.console.enabled }} deployments/{{ $name }}-console{{ end }}
+{{- if (.Values.serve).enabled }} deployments/{{ $name }}-serve{{ end }}
 {{- if (.Values.mirror).enabled }} deployments/{{ $name }}-mirror{{ end }}
 {{- end }}
 

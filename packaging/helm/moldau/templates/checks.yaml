@@ -46,7 +46,8 @@
 {{- $controllers := include "moldau.controllerValues" . | fromJson }}
 {{- $_ := include "moldau.checkedQuantity" (list "dedicatedControllers.storage.size" $controllers.storage.size "64Mi") }}
 {{- range $path, $resources := dict "resources" .Values.resources "connect.resources" .Values.connect.resources
-      "console.resources" .Values.console.resources "dedicatedControllers.resources" $controllers.resources }}
+      "console.resources" .Values.console.resources "dedicatedControllers.resources" $controllers.resources
+      "serve.resources" ((.Values.serve).resources | default .Values.resources) }}
 {{- $_ := include "moldau.checkedQuantity" (list (print $path ".memory") $resources.memory "128Mi") }}
 {{- $request := include "moldau.checkedQuantity" (list (print $path ".cpu") $resources.cpu "1m") }}
 {{- if ne (toString $resources.cpuLimit) "" }}
@@ -67,6 +68,9 @@
 {{- $oidc := .Values.console.oidc | default dict }}
 {{- if and (not .Values.auth.enabled) (or .Values.console.login $oauth.jwksUrl) }}
 {{- fail "console.login and auth.oauth need auth.enabled." }}
+{{- end }}
+{{- if and (.Values.serve).enabled (not (and .Values.tls.enabled .Values.auth.enabled)) }}
+{{- fail "serve.enabled needs tls.enabled and auth.enabled: without logins, the service listens only on loopback." }}
 {{- end }}
 {{- if and (values $oauth | compact) (not (and $oauth.jwksUrl $oauth.issuer $oauth.audience)) }}
 {{- fail "auth.oauth needs jwksUrl, issuer and audience." }}

@@ -18,7 +18,7 @@
   resources: [statefulsets, statefulsets/scale]
   resourceNames: [{{ quote $name }}, {{ $name }}-controller, {{ $name }}-connect]
   verbs: [get, patch]
-- {apiGroups: [apps], resources: [deployments], resourceNames: [{{ $name }}-console, {{ $name }}-mirror], verbs: [get, patch]}
+- {apiGroups: [apps], resources: [deployments], resourceNames: [{{ $name }}-console, {{ $name }}-serve, {{ $name }}-mirror], verbs: [get, patch]}
 {{- end }}
 
 {{- $name := include "moldau.fullname" . }}
