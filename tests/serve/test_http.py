@@ -1,5 +1,7 @@
 """Rows, queries and subscriptions over HTTP."""
 
+import contextlib
+import http.client
 import json
 import socket
 from decimal import Decimal
@@ -8,6 +10,16 @@ from serve_cases import ServeTest
 from testbed.serving import Service, Subscriber
 from testbed.tool import run
 from testbed.waiting import wait_until
+
+from tests.console.services import Console
+
+
+def next_after_rebuild(subscriber):
+    """A subscriber may also hear that the view is loading, and then that it is up to date."""
+    while True:
+        event = subscriber.next()
+        if event.name != "status" or "is still reading" not in (event.data["warning"] or "is still reading"):
+            return event
 
 
 class HttpTest(ServeTest):
@@ -25,6 +37,8 @@ class HttpTest(ServeTest):
         self.assertEqual(service.ask("/views/REVENUE/rows/%C3%9Ast%C3%AD%2Fx").json["total"], 2)
         self.assertEqual(service.ask("/views/revenue/rows/Brno").json["error"]["code"], "no_row")
         self.assertIn('did you mean \\"revenue', service.ask("/views/revenu/rows/Brno").text)
+        self.assertEqual(service.ask("/views/large/rows?_=1").json["rows"], [{"n": 0}])
+        self.assertIn({"name": "revenue"}, service.ask("/views").json["rows"])
         self.assertIn("neither a view with a key", service.ask("/views/orders/rows/1").text)
 
         everything, brno = self.subscribe("/views/revenue/events"), self.subscribe("/views/revenue/events?key=Brno")
@@ -47,7 +61,7 @@ class HttpTest(ServeTest):
         self.create_view(
             "revenue", "SELECT city, sum(amount) AS total, count(*) AS n FROM orders GROUP BY ALL", "CREATE OR REPLACE"
         )
-        self.assertEqual([column["name"] for column in brno.next().data["columns"]], ["city", "total", "n"])
+        self.assertEqual([column["name"] for column in next_after_rebuild(brno).data["columns"]], ["city", "total", "n"])
         self.assertEqual(service.ask("/views/revenue/rows/Brno").json["n"], 3)
 
         self.worker.ask("PUT", "/connectors/revenue/pause")
@@ -55,7 +69,7 @@ class HttpTest(ServeTest):
             "the answer warns",
             lambda: "is paused" in service.ask("/views/revenue/rows/Brno").headers.get("Moldau-Warning", ""),
         )
-        self.assertIn("is paused", brno.next().data["warning"])
+        self.assertIn("is paused", next_after_rebuild(brno).data["warning"])
         self.assertIn("is paused", service.ask("/query", "FROM revenue").json["warnings"][0])
         self.produce("orders", {"city": "Brno", "amount": 1})
         self.assertIn("hasn't read the earlier writes", service.ask("/views/revenue/rows/Brno?wait").text)
@@ -68,6 +82,28 @@ class HttpTest(ServeTest):
 
         self.ok("topic", "delete", "revenue")
         self.assertEqual(next(event for event in brno if event.name == "failure").data["error"]["code"], "not_found")
+
+    def test_a_view_without_a_key_has_subscribers_and_the_console_shows_its_reader(self):
+        self.produce("payments", {"n": 1}, {"n": 200})
+        self.create_view("alerts", "SELECT n FROM payments WHERE n > 100")
+        subscriber = self.subscribe("/views/alerts/events")
+        self.assertEqual([one["value"] for one in subscriber.next().data["changes"]], [{"n": 200}])
+        self.produce("payments", {"n": 2}, {"n": 200})
+        self.assertEqual([one["value"] for one in subscriber.next().data["changes"]], [{"n": 200}])
+        self.assertEqual(list(subscriber.rows.values()), [{"n": 200}] * 2)
+        self.assertEqual(self.service.rows("FROM alerts"), [(200,)] * 2)
+        self.assertEqual(self.service.ask("/views/alerts/rows/0").status, 400)
+        self.produce("payments", {"n": 100.5})
+        self.assertEqual((next_after_rebuild(subscriber).name, len(subscriber.rows)), ("snapshot", 3))
+        if self.broker.kind == "moldau":
+            with Console(self.broker.bootstrap) as console:
+
+                def read_flows():
+                    with contextlib.closing(http.client.HTTPConnection(console.url.split("/")[2], timeout=60)) as page:
+                        page.request("GET", "/api/pipeline")
+                        return [(edge["from"], edge["to"]) for edge in json.load(page.getresponse()).get("edges", [])]
+
+                wait_until("it shows the service", lambda: ("topic:alerts", "service:serve") in read_flows())
 
     def test_a_compacted_topic_follows_its_fields_and_partitions(self):
         service = self.service
@@ -115,6 +151,10 @@ class HttpTest(ServeTest):
             [(Decimal("0.1"), None, {"a": [1, None]}, 1, "a", [1, 2])],
         )
         self.assertEqual(len(service.rows("FROM range(20000)")), 20000)
+        self.assertEqual(service.rows("SELECT 1.56::DECIMAL(9,2) > $1", "1.555"), [(True,)])
+        self.assertEqual(service.rows(r"SELECT E'\'' AS a, $1 AS b", "a\u3000b"), [("'", "a\u3000b")])
+        many = {"query": "SELECT " + "$1, " * 50, "parameters": ["x" * 500_000]}
+        self.assertIn("over 16 MiB", service.ask("/query", many).text)
         secret = self.folder / "secret.csv"
         secret.write_text("a\nhidden\n")
         for query in (
@@ -126,6 +166,8 @@ class HttpTest(ServeTest):
             "SELECT 1; SELECT 2",
             "INSTALL httpfs",
             "SELECT $1",
+            "SELECT 1,\u00a0$$ a $$",
+            f"EXPLAIN ANALYZE COPY (SELECT 1) TO '{secret}'",
         ):
             reply = service.ask("/query", query)
             self.assertIn(reply.status, (400, 404), query)
@@ -154,9 +196,19 @@ class HttpTest(ServeTest):
                 "Out of Memory",
                 service.ask("/query", "SELECT count(DISTINCT a.text || a.n || b.n) FROM wide a, wide b").text,
             )
+            for value in ("repeat('x', 400_000_000)", "range(50_000_000)", "repeat('x', 1_000_000 + range) || 'y'"):
+                self.assertIn("Out of Memory", service.ask("/query", f"SELECT max(len({value})) FROM range(2000)").text)
+            self.assertEqual(service.rows("SELECT sum(n) FROM wide"), [(1999000,)])
             self.assertEqual(service.stop(), 0)
         with Service(self.folder, self.broker.bootstrap, "--query-timeout", "300ms") as service:
             self.assertEqual(service.ask("/query", "SELECT sum(range) FROM range(10000000000000)").status, 504)
+
+    def test_a_query_ends_when_its_client_has_left(self):
+        with Service(self.folder, self.broker.bootstrap, "--query-timeout", "1h") as service:
+            connection = service.connect()
+            connection.request("POST", "/query", "SELECT sum(range) FROM range(10000000000000)")
+            connection.close()
+            wait_until("it has ended", lambda: service.metric("failed_queries_total") == 1)
 
     def test_a_slow_subscriber_is_disconnected_and_delays_nobody(self):
         self.ok("topic", "create", "busy", "-p", 1, "-c", "cleanup.policy=compact")

@@ -5,9 +5,12 @@ import socket
 import struct
 
 from testbed.cases import WithFolder
+from testbed.ports import free_port
 from testbed.process import write_properties
 from testbed.secured import SecuredNode, password_of
 from testbed.serving import Service, Subscriber
+from testbed.waiting import wait_until
+from testbed.worker import Worker
 
 
 def login(user, password=None):
@@ -94,6 +97,20 @@ class LoginTest(WithFolder):
         self.assertEqual(subscriber.next().name, "snapshot")
         cluster.tool("acl", "remove", "ada", "--operation=read", "--topic", "prices")
         self.assertEqual(subscriber.next().data["error"]["code"], "forbidden")
+
+        state = {"moldau.views.dir": self.folder / "state"}
+        worker = Worker("moldau", self.folder / "worker", cluster.node.bootstrap, free_port(), properties=state)
+        self.enterContext(worker)
+        cluster.tool("produce", "pay", stdin='{"amount": "1"}\n')
+        statement = "CREATE MATERIALIZED VIEW paid AS SELECT sum(amount::INT) AS total FROM pay"
+        cluster.tool("sql", "--worker", f"http://{worker.name}", statement)
+        cluster.allow("ada", "read", "--topic", "paid")
+        cluster.tool("produce", "pay", stdin='{"amount": "secret"}\n')
+        path, ada = "/views/paid/rows/0", login("ada")
+        refusal = service.ask(path + "?wait", headers=ada).text
+        warning = wait_until("it warns", lambda: service.ask(path, headers=ada).headers["Moldau-Warning"])
+        for text in (refusal, warning):
+            self.assertEqual(("has stopped" in text, "secret" in text), (True, False), text)
 
         statuses = [service.ask("/query", "SELECT 1", login("ada", f"guess {number}")).status for number in range(20)]
         self.assertIn(429, statuses)

@@ -31,6 +31,19 @@ PARAMETERS = [
     uuid.UUID(int=2**127 + 5),
     ["a,b", None, '"'],
 ]
+# DuckDB by itself gives other results for these.
+DIALECT = r"""SELECT id / 2 AS a, -7 / id AS b, (id / 2.0)::FLOAT8 AS c, (sum(id) OVER () / count(*) OVER ())::FLOAT8 AS d,
+    INTERVAL '1 hour' / (id / 2 + 1) AS e, 210.13::float * id AS f, round(0.12345::numeric * id, 4) AS g,
+    'a_b' LIKE 'a\_b' AS h, 'axb' NOT ILIKE 'A\_b' AS i, words ~ 't' AS j FROM public.kinds ORDER BY day DESC"""
+# The forms of Superset's charts: a time grain, a time range, and the largest series.
+CHART = """SELECT DATE_TRUNC('hour', instant) + INTERVAL '5 minutes' * FLOOR(EXTRACT(MINUTE FROM instant) / 5) AS instant,
+    flag AS flag, sum(amount) AS "SUM(amount)", COUNT(*) AS count FROM public.kinds
+    JOIN (SELECT flag AS flag__, sum(amount) AS mme_inner__ FROM public.kinds WHERE flag IS NOT NULL GROUP BY flag
+          ORDER BY sum(amount) DESC LIMIT 2) AS series_limit ON flag = flag__
+    WHERE day >= TO_DATE('1999-12-31', 'YYYY-MM-DD')
+    AND instant < TO_TIMESTAMP('2026-07-01 10:00:00.000001', 'YYYY-MM-DD HH24:MI:SS.US') AND instant > to_timestamp(0)
+    GROUP BY DATE_TRUNC('hour', instant) + INTERVAL '5 minutes' * FLOOR(EXTRACT(MINUTE FROM instant) / 5), flag
+    ORDER BY "SUM(amount)" DESC LIMIT 100"""
 
 
 def run_program(name, *words, **login):
@@ -46,6 +59,13 @@ class PostgresTest(ReferenceTest):
             "SELECT * FROM kinds ORDER BY id",
             "SELECT * FROM kinds WHERE id = 2",
             EXPRESSIONS,
+            DIALECT,
+            CHART,
+            "SELECT id / 2 * 2 AS bucket, count(*) FROM kinds GROUP BY id / 2 * 2 ORDER BY 1",
+            r"\copy (SELECT * FROM kinds ORDER BY id) TO stdout csv header",
+            r"\copy (SELECT * FROM kinds ORDER BY id) TO stdout",
+            "BEGIN; DECLARE c CURSOR FOR SELECT id FROM kinds ORDER BY id; "
+            "FETCH c; FETCH 2 FROM c; FETCH ALL c; CLOSE c; END",
             r"\d kinds",
             "SET TimeZone = 'America/St_Johns'; SELECT instant, instant::DATE AS day FROM kinds ORDER BY id",
             "SELECT column_name, data_type, udt_name FROM information_schema.columns WHERE table_name = 'kinds' "
@@ -53,6 +73,8 @@ class PostgresTest(ReferenceTest):
         ):
             with self.subTest(command):
                 self.compare(lambda command=command, **login: run_program("psql", "-X", "-c", command, **login))
+        self.produce("prices", {"price": "10.50"})
+        self.addCleanup(self.ok, "topic", "delete", "prices")
         for command, wanted in (
             (r"\dt", "public|kinds|table"),
             (r"\d", "public|seeds|table"),
@@ -60,6 +82,10 @@ class PostgresTest(ReferenceTest):
             (r"\d+ seeds", "_offset|bigint"),
             (r"\dn", "public"),
             (r"\l", "moldau"),
+            ("SELECT price / 2 FROM prices", "5.25"),
+            ("EXPLAIN SELECT sum(id) FROM kinds", "physical_plan"),
+            ("COPY seeds (id) TO STDOUT (FORMAT csv, HEADER)", "id\n1\n"),
+            ("SELECT public.id FROM (SELECT 1 AS id, {'id': 'field'} AS public FROM public.kinds, public.seeds)", "field"),
         ):
             with self.subTest(command):
                 self.assertIn(
@@ -93,6 +119,12 @@ class PostgresTest(ReferenceTest):
                             [[1, 2, 3], Decimal("-0.5"), 5],
                         )
                     ]
+                    # A text has no type.
+                    queries += [
+                        ("SELECT id FROM kinds WHERE amount BETWEEN %s AND %s", ["0.001", "10000.499"]),
+                        ("SELECT id, id / %s AS x FROM kinds WHERE amount * %s > 11000 ORDER BY id", ["2", "1.1"]),
+                        ("SELECT %s::numeric AS x, CAST(%s AS numeric) AS y", ["1.23456", Decimal("1.23456")]),
+                    ]
                     for query, values in queries:
                         out.append(
                             (
@@ -105,10 +137,15 @@ class PostgresTest(ReferenceTest):
                     "SELECT missing FROM kinds",
                     "SELECT FROM WHERE (",
                     "SELECT 'x'::INTEGER",
+                    "SELECT amount / 0 FROM kinds",
                 ):
                     with self.assertRaises(psycopg.Error) as raised, connection.transaction():
                         connection.execute(query)
                     out.append(raised.exception.sqlstate)
+                with connection.cursor("paged") as cursor:
+                    cursor.execute("SELECT id FROM kinds WHERE id > %s ORDER BY id", [1])
+                    out += [cursor.fetchmany(2), cursor.fetchall()]
+                self.assertRaises(psycopg.DataError, connection.execute, "SELECT id FROM kinds WHERE id = %s", ["1.5"])
             return out
 
         self.compare(read)
@@ -171,6 +208,7 @@ class PostgresTest(ReferenceTest):
                     for query in (
                         table.select().order_by(table.c.id),
                         table.select().where(table.c.id == 2),
+                        sqlalchemy.select(table.c.id // 3).order_by(table.c.id).execution_options(yield_per=3),
                         sqlalchemy.select(sqlalchemy.func.count()).where(
                             table.c.twice == 0.1, table.c.amount < Decimal("0.0001")
                         ),

@@ -7,7 +7,9 @@
 #include <tuple>
 #include <utility>
 
+#include "admin/console/clients.hpp"
 #include "admin/operations/view_class.hpp"
+#include "sql/query/copy_client_id.hpp"
 #include "sql/query/view_table.hpp"
 
 namespace moldau::console {
@@ -58,6 +60,7 @@ class graph_builder {
       const bool has_edges = !group.inputs.empty() || !group.outputs.empty();
       if (has_edges && !sink_groups_.contains(name)) add_group(name, group);
     }
+    if (cluster_.traffic != nullptr) add_services(cluster_.traffic->traffic);
     for (const auto& [name, topic] : cluster_.topics) {
       if (out_.nodes.contains("topic:" + name)) continue;
       if (topic.problems.empty() && state_topics_.contains(name)) continue;
@@ -114,6 +117,20 @@ class graph_builder {
                       .problems = group.problems};
     for (const auto& [topic, input] : group.inputs) add_read(topic, id, input, false);
     for (const std::string& topic : group.outputs) add_write(id, topic, "writes", false);
+  }
+
+  /// All processes of `moldau serve` share one node.
+  void add_services(const operations::cluster_traffic& traffic) {
+    std::set<std::string> served;
+    for (const auto& [who, total] : traffic.clients) {
+      if (total.traffic.connections > 0 && who.client_id.starts_with(sql::copy_client_id_prefix))
+        served.insert(who.client_id.substr(sql::copy_client_id_prefix.size()));
+    }
+    for (const std::string& topic : served) {
+      if (!cluster_.topics.contains(topic)) continue;
+      out_.nodes["service:serve"] = {.kind = "service", .name = "moldau serve", .state = "RUNNING"};
+      add_read(topic, "service:serve", {}, false);
+    }
   }
 
   [[nodiscard]] std::optional<double> rate_of(const std::string& topic) const {

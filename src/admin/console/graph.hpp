@@ -13,7 +13,7 @@
 namespace moldau::console {
 
 struct graph_node {
-  /// "source", "sink", "view", "topic", "streams" or "group".
+  /// "source", "sink", "view", "topic", "streams", "group" or "service".
   std::string kind = {};
   std::string name = {};
   std::string state = {};

@@ -41,7 +41,8 @@ void add_problems(const cluster_sample& cluster, const graph& pipeline, json& to
 void add_lags(const graph& pipeline, json& to) {
   std::vector<const graph_edge*> behind;
   for (const graph_edge& edge : pipeline.edges) {
-    if (edge.kind == "reads" && edge.lag != 0) behind.push_back(&edge);
+    // The service commits no offsets, and its answers tell of its lag.
+    if (edge.kind == "reads" && edge.lag != 0 && pipeline.nodes.at(edge.to).kind != "service") behind.push_back(&edge);
   }
   to["lagging"] = behind.size();
   to["unknown_lags"] = std::ranges::count_if(behind, [](const graph_edge* one) { return !one->lag; });

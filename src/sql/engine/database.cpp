@@ -13,6 +13,8 @@
 #include "sql/engine/prepared.hpp"
 #include "sql/engine/statements.hpp"
 #include "sql/engine/table_functions.hpp"
+#include "sql/engine/typed/allocation_limit.hpp"
+#include "sql/engine/typed/postgres_operators.hpp"
 #include "sql/engine/typed/typed_results.hpp"
 #include "sql/engine/vectors.hpp"
 #include "sql/query/engine.hpp"
@@ -165,22 +167,23 @@ class database final : public engine, public typed_engine {
 
   result<typed_result> describe(const typed_query& query) override {
     typed_result out;
-    MOLDAU_TRY(as_statement(query.text, query.stop, [&] {
-      out = describe_typed_result(connection_, query.is_adapted ? adapt(query.text, {}, nullptr) : query.text);
-    }));
+    MOLDAU_TRY(
+        as_statement(query.text, query.stop, [&] { out = describe_typed_result(connection_, adapt_typed(query)); }));
     return out;
   }
 
   result<typed_result> fetch(const typed_query& query) override {
     typed_result out;
     MOLDAU_TRY(as_statement(query.text, query.stop, [&] {
-      const std::string checked = unqualify_json_transforms(connection_, query.text);
-      const owned_result answer =
-          start_statement(connection_, query.is_adapted ? adapt(checked, {}, nullptr) : checked);
+      const owned_result answer = start_statement(connection_, adapt_typed(query));
       const std::stop_callback interrupt(query.stop, [&] { duckdb_v2_connection_interrupt(connection_, nullptr); });
       out = read_typed_result(connection_, answer, query.result_bytes_max);
     }));
     return out;
+  }
+
+  void limit_allocations(std::int64_t each_bytes_max, std::int64_t total_bytes_max) override {
+    set_allocation_limit(each_bytes_max, total_bytes_max);
   }
 
  private:
@@ -191,6 +194,12 @@ class database final : public engine, public typed_engine {
     return adapter_->adapt(
         context_.is_locked ? checked : rewrite_file_calls(file_connection_, context_.pipes, checked, context_.warn),
         request, sink);
+  }
+
+  std::string adapt_typed(const typed_query& query) {
+    std::string text = unqualify_json_transforms(connection_, query.text);
+    if (query.has_postgres_operators) text = use_postgres_operators(connection_, text);
+    return query.is_adapted ? adapt(text, {}, nullptr) : text;
   }
 
   /// Runs the body, and forgets the tables and files that it has opened.

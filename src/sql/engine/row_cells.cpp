@@ -225,6 +225,14 @@ void write_cells(std::span<const cell_content> from, duckdb_v2_vector_handle to)
   }
 }
 
+void write_packed_cells(std::string_view from, duckdb_v2_vector_handle to) {
+  const std::size_t size_bytes = find_cell_layout(to).size_bytes;
+  if (size_bytes == 0 || from.size() % size_bytes != 0)
+    throw error{errc::malformed, "a stored value has the wrong size"};
+  call(duckdb_v2_vector_set_size, to, from.size() / size_bytes);
+  from.copy(static_cast<char*>(get(duckdb_v2_vector_get_data_mutable, to)), from.size());
+}
+
 void read_rows(duckdb_v2_data_chunk_handle from, std::size_t key_count, row_batch& to) {
   std::vector<cell_reader> columns;
   for (std::size_t i = 0; i < get(duckdb_v2_data_chunk_get_vector_count, from); ++i)

@@ -10,6 +10,8 @@
 namespace moldau::sql::duck {
 
 void write_cells(std::span<const cell_content> from, duckdb_v2_vector_handle to);
+/// The same for `stored_column::packed`.
+void write_packed_cells(std::string_view from, duckdb_v2_vector_handle to);
 
 /// The chunk's last column is the weight. `row_query_text` explains `key_count`.
 void read_rows(duckdb_v2_data_chunk_handle from, std::size_t key_count, row_batch& to);

@@ -5,6 +5,7 @@
 #include <span>
 #include <stop_token>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "moldau/core/result.hpp"
@@ -65,6 +66,8 @@ struct typed_query {
   std::stop_token stop = {};
   /// A larger result fails with `message_too_large`.
   std::size_t result_bytes_max = SIZE_MAX;
+  /// Whether `/` and `LIKE` have PostgreSQL's meaning.
+  bool has_postgres_operators = false;
 };
 
 /// Every `engine` is also one of these, with the same errors and threading.
@@ -74,13 +77,23 @@ class typed_engine {
   /// Binds the query without running it.
   [[nodiscard]] virtual result<typed_result> describe(const typed_query& query) = 0;
   [[nodiscard]] virtual result<typed_result> fetch(const typed_query& query) = 0;
+  /// Limits each block of memory, and the blocks of all engines in this process together. Unlike an engine's own limit,
+  /// this also counts the values that functions make.
+  virtual void limit_allocations(std::int64_t each_bytes_max, std::int64_t total_bytes_max) = 0;
 };
 
-/// The engine calls `read_cells` of such a reader, and never `read`.
+/// A column of a batch, in one of two forms.
+struct stored_column {
+  std::span<const cell_content> cells = {};
+  /// For a type of a fixed size, if no cell is null: the contents, one after the other.
+  std::string_view packed = {};
+};
+
+/// The engine calls `read_columns` of such a reader, and never `read`.
 class stored_row_reader : public batch_reader {
  public:
-  /// The cells of each of the scan's columns, valid until the next call. At the end they are empty.
-  [[nodiscard]] virtual std::span<const std::span<const cell_content>> read_cells(std::size_t rows_max) = 0;
+  /// The scan's columns, valid until the next call. At the end they are empty.
+  [[nodiscard]] virtual std::span<const stored_column> read_columns(std::size_t rows_max) = 0;
 
   result<std::span<const column_buffer>> read(std::size_t) final {
     return fail(errc::invalid_request, "stored rows are read as cells");

@@ -109,10 +109,12 @@ user_access::user_access(service_parts& parts, std::shared_ptr<account> user)
 
 std::shared_ptr<served_table> user_access::find_granted(std::string_view name) const {
   const auto found = grants_.find(name);
-  if (found == grants_.end() || (!user_->is_anonymous() && parts_.home.now() >= found->second.expires_at))
-    return nullptr;
+  if (found == grants_.end()) return nullptr;
   std::shared_ptr<served_table> table = found->second.table.lock();
   if (!table || table->stop.stop_requested()) return nullptr;
+  // A name in another case may get a topic of its own.
+  const bool may_expire = !user_->is_anonymous() || table->name() != name;
+  if (may_expire && parts_.home.now() >= found->second.expires_at) return nullptr;
   table->is_used.store(true, std::memory_order_relaxed);
   return table;
 }
@@ -178,12 +180,12 @@ rt::task<result<table_state>> user_access::open(std::string name, bool waits_for
   const time_limit limit(parts_.home, parts_.settings.query_timeout_ms, stop);
   const auto table = co_await authorize(name);
   if (!table) co_return std::unexpected(table.error());
-  views::positions ends;
+  topic_ends ends;
   const std::string subject = fmt::format("{} '{}'", waits_for_writes ? "the wait for" : "the load of", name);
   if (waits_for_writes) {
     const result<void> waited = co_await parts_.waits.run([&]() -> result<void> {
-      MOLDAU_TRY_ASSIGN(
-          ends, await_earlier_writes(parts_.settings.reading, parts_.tables.admin(), (*table)->name(), limit.token()));
+      MOLDAU_TRY_ASSIGN(ends,
+                        await_earlier_writes(parts_.settings, parts_.tables.admin(), (*table)->name(), limit.token()));
       return {};
     });
     if (!waited) co_return limit.explain(waited.error(), subject);

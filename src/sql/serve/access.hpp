@@ -35,7 +35,6 @@ class turn_queue {
 
 /// The parts that all connections share.
 struct service_parts {
-  static constexpr unsigned queries_max = 4;
   static constexpr unsigned waits_max = 32;
   static constexpr unsigned checks_max = 8;
 
@@ -48,7 +47,7 @@ struct service_parts {
   const options& settings;
   table_registry tables;
   query_runner runner;
-  turn_queue queries{home, queries_max};
+  turn_queue queries{home, query_runner::queries_max};
   turn_queue waits{home, waits_max};
   turn_queue checks{home, checks_max};
   /// Of the results that haven't been sent yet.

@@ -3,10 +3,13 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <optional>
+#include <stop_token>
 #include <string>
 #include <string_view>
 #include <vector>
 
+#include "core/rt/event.hpp"
 #include "core/rt/transport.hpp"
 
 namespace moldau::serve {
@@ -27,13 +30,17 @@ class channel {
   [[nodiscard]] rt::task<bool> flush();
   [[nodiscard]] rt::task<bool> send(shared_bytes bytes);
 
-  /// Call it every second.
-  void tick() {
-    if ((seconds_left > 0 && --seconds_left == 0) || (write_seconds_left_ > 0 && --write_seconds_left_ == 0)) {
-      has_timed_out = true;
-      stream->close();
-    }
+  /// The token stops if the client ends the connection during a request that has taken over a second. Call it after
+  /// the TLS handshake.
+  [[nodiscard]] std::stop_token watch_for_end() {
+    if (!ended_.stop_possible()) ended_ = std::stop_source();
+    return ended_.get_token();
   }
+  /// Await it before the channel is destroyed.
+  [[nodiscard]] rt::task<void> finish();
+
+  /// Call it every second.
+  void tick();
 
   std::unique_ptr<rt::connection> stream;
   std::string output;
@@ -44,12 +51,23 @@ class channel {
   bool has_logged_in = false;
 
  private:
+  rt::task<void> read_ahead();
+
   std::vector<char> buffer_;
   std::size_t begin_ = 0;
   std::size_t end_ = 0;
   shared_bytes sent_;
   std::vector<rt::chunk> chunks_;
   int write_seconds_left_ = 0;
+
+  std::stop_source ended_{std::nostopstate};
+  /// The ticks since the last read.
+  int busy_seconds_ = 0;
+  bool is_reading_ = false;
+  bool is_reading_ahead_ = false;
+  rt::event has_read_ahead_;
+  /// The request may still refer to the input, so this byte waits here.
+  std::optional<char> next_byte_;
 };
 
 }  // namespace moldau::serve

@@ -22,8 +22,8 @@ bool has_published(const views::stored_view& view) {
 
 class write_waiter {
  public:
-  write_waiter(const sql::read_options& with, client::admin& admin, const std::stop_token& stop)
-      : context_(with, stop), admin_(admin), stop_(stop) {}
+  write_waiter(const options& with, client::admin& admin, const std::stop_token& stop)
+      : options_(with), context_(with.reading, stop), admin_(admin), stop_(stop) {}
 
   result<views::positions> settle(const std::string& topic, bool may_be_view) {
     if (const auto known = settled_.find(topic); known != settled_.end()) return known->second;
@@ -31,7 +31,7 @@ class write_waiter {
     if (may_be_view) {
       MOLDAU_TRY_ASSIGN(view, read_view(topic));
     }
-    if (!view) return list_ends(topic, client::isolation::read_committed);
+    if (!view) return await_markers(topic);
     // Replaced views could name each other for a moment.
     settled_[topic] = {};
     views::positions inputs;
@@ -40,7 +40,16 @@ class write_waiter {
       inputs.merge(ends);
     }
     MOLDAU_TRY(await_progress(topic, *std::move(view), std::move(inputs)));
-    // The commit's marker may reach the result later than the state topic.
+    return await_markers(topic);
+  }
+
+  /// The id of the topic whose ends were listed last.
+  [[nodiscard]] const std::string& last_topic_id() const { return last_topic_id_; }
+
+ private:
+  /// An acknowledged record may lie behind another producer's open transaction, or its own commit's marker may be on
+  /// its way.
+  result<views::positions> await_markers(const std::string& topic) {
     MOLDAU_TRY_ASSIGN(const views::positions written, list_ends(topic, client::isolation::read_uncommitted));
     while (true) {
       MOLDAU_TRY_ASSIGN(const views::positions stable, list_ends(topic, client::isolation::read_committed));
@@ -49,7 +58,6 @@ class write_waiter {
     }
   }
 
- private:
   result<std::optional<views::stored_view>> read_view(const std::string& name) {
     return views::read_stored_view(context_, admin_, name, client::isolation::read_committed);
   }
@@ -57,6 +65,7 @@ class write_waiter {
   result<views::positions> list_ends(const std::string& topic, client::isolation level) {
     MOLDAU_TRY_ASSIGN(const auto described, views::describe_topic(admin_, topic));
     if (!described) return fail(errc::unknown_topic_or_partition, fmt::format("there is no topic '{}'", topic));
+    last_topic_id_ = described->id.to_string();
     return views::list_offsets(admin_, views::list_partitions(*described), client::offset_spec::latest(), level);
   }
 
@@ -82,8 +91,9 @@ class write_waiter {
       if (round % 20 == 0) {
         MOLDAU_TRY_ASSIGN(const sql::view_status status, sql::read_view_status(context_, admin_, name));
         if (status.problem.starts_with("is paused") || status.problem.starts_with("has stopped")) {
-          return fail(stopped_view_code, fmt::format("the view '{}' hasn't read the earlier writes, because it {}",
-                                                     name, status.problem.substr(0, status.problem.find('\n'))));
+          return fail(stopped_view_code,
+                      fmt::format("the view '{}' hasn't read the earlier writes, because it {}", name,
+                                  hide_cause(options_, status.problem.substr(0, status.problem.find('\n')))));
         }
       }
       if (!pause_for(progress_interval * std::min((round / 10) + 1, 10), stop_)) return fail(errc::cancelled);
@@ -97,6 +107,8 @@ class write_waiter {
     return {};
   }
 
+  const options& options_;
+  std::string last_topic_id_;
   sql::read_context context_;
   client::admin& admin_;
   const std::stop_token& stop_;
@@ -105,9 +117,11 @@ class write_waiter {
 
 }  // namespace
 
-result<views::positions> await_earlier_writes(const sql::read_options& with, client::admin& admin,
-                                              const std::string& topic, const std::stop_token& stop) {
-  return write_waiter(with, admin, stop).settle(topic, true);
+result<topic_ends> await_earlier_writes(const options& with, client::admin& admin, const std::string& topic,
+                                        const std::stop_token& stop) {
+  write_waiter waiter(with, admin, stop);
+  MOLDAU_TRY_ASSIGN(views::positions ends, waiter.settle(topic, true));
+  return topic_ends{waiter.last_topic_id(), std::move(ends)};
 }
 
 }  // namespace moldau::serve

@@ -3,8 +3,8 @@
 #include <stop_token>
 #include <string>
 
-#include "sql/query/read_options.hpp"
-#include "sql/views/runner/offsets.hpp"
+#include "sql/serve/options.hpp"
+#include "sql/serve/served_table.hpp"
 
 namespace moldau::serve {
 
@@ -12,8 +12,8 @@ namespace moldau::serve {
 /// and the views among them. Returns the topic's ends, up to which a copy must then read.
 ///
 /// Errors: `cancelled`; `stopped_view_code` if a view is paused or has stopped.
-[[nodiscard]] result<views::positions> await_earlier_writes(const sql::read_options& with, client::admin& admin,
-                                                            const std::string& topic, const std::stop_token& stop);
+[[nodiscard]] result<topic_ends> await_earlier_writes(const options& with, client::admin& admin,
+                                                      const std::string& topic, const std::stop_token& stop);
 
 inline constexpr errc stopped_view_code = errc::would_block;
 

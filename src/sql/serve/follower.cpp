@@ -4,6 +4,8 @@
 
 #include <algorithm>
 
+#include "sql/query/copy_client_id.hpp"
+#include "sql/query/partition_reader.hpp"
 #include "sql/query/topic_catalog.hpp"
 #include "sql/query/topic_table.hpp"
 #include "sql/query/view_status.hpp"
@@ -22,7 +24,7 @@ void read_view_warning(served_table& table, const options& with, client::admin& 
                        std::optional<client::consumer>& consumer) {
   std::string warning;
   sql::read_options reading = with.reading;
-  reading.on_warning = [&](std::string_view sentence) { warning = sentence; };
+  reading.on_warning = [&](std::string_view sentence) { warning = hide_cause(with, std::string(sentence)); };
   // A context gives each warning only once.
   sql::read_context context(std::move(reading), table.stop.get_token());
   if (consumer) context.return_consumer(*std::exchange(consumer, std::nullopt));
@@ -59,8 +61,8 @@ result<sampled_topic> sample_topic(sql::read_options with, client::admin& admin,
     return sampled_topic{source.layout, source.ranges};
   };
   MOLDAU_TRY_ASSIGN(sampled_topic out, open(true));
-  if (const auto view = records::read_view_header(out.layout->view_header)) {
-    out.needs_copy = view->key && out.ranges.size() == 1;
+  if (records::read_view_header(out.layout->view_header)) {
+    out.needs_copy = out.ranges.size() == 1;
     return out;
   }
   MOLDAU_TRY_ASSIGN(const auto configs, views::read_topic_configs(admin, name));
@@ -92,14 +94,25 @@ class copy_reader {
     reading.samples_all = samples_all;
     MOLDAU_TRY_ASSIGN(const sampled_topic sampled, sample_topic(std::move(reading), admin_, table_.name(), stop_));
     if (!sampled.needs_copy) return false;
-    copy_ = std::make_shared<table_copy>(table_shape(id_.to_string(), *sampled.layout), blocks);
-    builder_.emplace(copy_, partitions_.size());
+    std::int64_t begin_sum = 0;
     for (const topic_partition& partition : partitions_) positions_[partition] = offset(0);
     for (const sql::offset_range& range : sampled.ranges) {
       if (positions_.contains(range.partition)) positions_[range.partition] = range.begin;
+      begin_sum += range.begin.value();
     }
     begins_ = positions_;
-    client::consumer_options consuming = sql::read_context(options_.reading, stop_).options().consumer;
+    copy_ = std::make_shared<table_copy>(table_shape(id_.to_string(), *sampled.layout, begin_sum), blocks);
+    builder_.emplace(copy_, partitions_.size(),
+                     std::ranges::all_of(sampled.ranges, [](const sql::offset_range& one) { return one.size() == 0; }));
+    sql::read_context context(options_.reading, stop_);
+    if (!copy_->shape.has_key) {
+      MOLDAU_TRY_ASSIGN(positions_.at(partitions_.front()),
+                        sql::find_tail(context, sampled.ranges.front(), table_copy::recent_rows_max));
+    }
+    client::consumer_options consuming = context.options().consumer;
+    // A client id of the operator's may have a quota, so it stays.
+    if (consuming.client.client_id == "moldau-serve")
+      consuming.client.client_id = std::string(sql::copy_client_id_prefix) + table_.name();
     consuming.fetch_max_wait_ms = 500;
     MOLDAU_TRY_ASSIGN(consumer_, client::consumer::make(std::move(consuming)));
     MOLDAU_TRY(consumer_->assign(positions_).stopped_by(stop_).get());
@@ -164,11 +177,17 @@ class copy_reader {
     MOLDAU_TRY_ASSIGN(const client::described_topic topic, describe());
     if (topic.id != id_ || topic.partitions.size() != partitions_.size())
       return fail(errc::log_truncated, "its topic is new, or has more partitions");
+    if (!is_view() && ++listings_ % 10 == 0) {
+      MOLDAU_TRY_ASSIGN(auto configs, views::read_topic_configs(admin_, table_.name()));
+      if (configs["cleanup.policy"] != "compact") return fail(errc::log_truncated, "its cleanup.policy has changed");
+    }
     // Compaction leaves a partition's beginning alone.
     MOLDAU_TRY_ASSIGN(
         const views::positions begins,
         views::list_offsets(admin_, partitions_, client::offset_spec::earliest(), client::isolation::read_committed));
-    if (views::count_lag(begins_, begins) > 0) return fail(errc::log_truncated, "records of its topic were deleted");
+    if (copy_->shape.has_key ? views::count_lag(begins_, begins) > 0
+                             : builder_->has_row_before(begins.at(partitions_.front())))
+      return fail(errc::log_truncated, "records of its topic were deleted");
     MOLDAU_TRY_ASSIGN(target_, views::list_offsets(admin_, partitions_, client::offset_spec::latest(),
                                                    client::isolation::read_committed));
     target_ms_ = progress_ms_ = time_ms;
@@ -239,9 +258,16 @@ class copy_reader {
   /// The time of the last target that was reached.
   std::int64_t current_ms_ = 0;
   std::int64_t progress_ms_ = 0;
+  std::uint64_t listings_ = 0;
 };
 
 }  // namespace
+
+std::string hide_cause(const options& with, std::string status) {
+  const std::size_t colon = status.find(": ");
+  if (with.login_mechanisms.empty() || colon == std::string::npos) return status;
+  return status.substr(0, colon) + "; SHOW MATERIALIZED VIEWS in 'moldau sql' gives the cause";
+}
 
 bool pause_for(std::chrono::milliseconds time, const std::stop_token& stop) {
   std::mutex unshared;

@@ -23,6 +23,9 @@ void follow_table(served_table& table, const options& with, client::admin& admin
 /// commit.
 void watch_view_status(served_table& table, const options& with, client::admin& admin);
 
+/// With logins, cuts the error off a view's status. It may quote a record of an input that the user may not read.
+[[nodiscard]] std::string hide_cause(const options& with, std::string status);
+
 /// Returns false if it was stopped.
 bool pause_for(std::chrono::milliseconds time, const std::stop_token& stop);
 

@@ -16,11 +16,23 @@
 
 namespace moldau::serve {
 
+/// A place that a copy must reach. By default, any will do.
+struct topic_ends {
+  /// A copy of an earlier topic of this name may have higher offsets.
+  std::string topic_id = {};
+  views::positions offsets = {};
+};
+
 struct table_state {
   /// Null for a topic without current rows, which queries read directly.
   std::shared_ptr<const table_copy> copy = {};
   /// Says why the rows may be out of date. Null if nothing is known against them.
   std::shared_ptr<const std::string> warning = {};
+  /// Only for a view without a key: its last rows, which only subscribers read.
+  std::shared_ptr<const table_copy> recent_rows = {};
+
+  /// The copy that follows the topic, or null.
+  [[nodiscard]] const std::shared_ptr<const table_copy>& followed() const { return copy ? copy : recent_rows; }
 };
 
 /// A topic that somebody has asked for. Its follower writes, and any thread reads.
@@ -32,9 +44,9 @@ class served_table {
   [[nodiscard]] const std::string& name() const { return name_; }
 
   /// Nothing while it loads for the first time, or has yet to read up to `ends`. An error is final.
-  [[nodiscard]] std::optional<result<table_state>> state(const views::positions& ends = {}) const;
+  [[nodiscard]] std::optional<result<table_state>> state(const topic_ends& ends = {}) const;
   /// Blocks until `state` has an answer. Errors: also `cancelled`.
-  [[nodiscard]] result<table_state> await_state(const views::positions& ends, const std::stop_token& until) const;
+  [[nodiscard]] result<table_state> await_state(const topic_ends& ends, const std::stop_token& until) const;
 
   /// The copy has all records before `reached`. It is null for a topic that needs none.
   void publish(std::shared_ptr<const table_copy> copy, views::positions reached);
@@ -56,7 +68,7 @@ class served_table {
   std::atomic<bool> is_used = true;
 
  private:
-  [[nodiscard]] std::optional<result<table_state>> read_state(const views::positions& ends) const;
+  [[nodiscard]] std::optional<result<table_state>> read_state(const topic_ends& ends) const;
 
   const std::string name_;
   const std::function<void()> notify_;

@@ -86,6 +86,7 @@ class service {
       parts_.settings.log(
           fmt::format("closed the connection of {}: {}", client->stream->remote().to_string(), why.what()));
     }
+    co_await client->finish();
     clients_.erase(client);
   }
 
@@ -112,7 +113,7 @@ error run_service(options with, const std::function<void(const std::string&)>& o
   if (with.http) with.host_names.push_back(with.http->host);
   // Followers keep their workers. Threads start only as they are needed.
   real_world::host host({.cores = 1,
-                         .workers = (2 * table_registry::tables_max) + service_parts::queries_max +
+                         .workers = (2 * table_registry::tables_max) + query_runner::queries_max +
                                     service_parts::waits_max + service_parts::checks_max + 16});
   rt::world& home = host.core(0);
   result<http::secure_layer> tls;

@@ -66,7 +66,7 @@ void table_registry::tick() {
       all.push_back(one.table);
       one.unused_seconds = one.table->is_used.exchange(false) ? 0 : one.unused_seconds + 1;
       const auto state = one.table->state();
-      const bool is_plain = state && *state && !(*state)->copy;
+      const bool is_plain = state && *state && !(*state)->followed();
       if (is_plain ? ++one.age_seconds >= plain_topic_seconds : one.unused_seconds >= unused_seconds_max)
         one.table->stop.request_stop();
       next = one.table->stop.stop_requested() ? entries_.erase(next) : std::next(next);
@@ -83,10 +83,10 @@ table_registry::totals table_registry::count() const {
   const std::scoped_lock lock(mutex_);
   for (const auto& [name, one] : entries_) {
     const auto state = one.table->state();
-    if (!state || !*state || !(*state)->copy) continue;
+    if (!state || !*state || !(*state)->followed()) continue;
     ++out.copies;
     out.stale_copies += (*state)->warning ? 1 : 0;
-    out.rows += (*state)->copy->rows.size();
+    out.rows += (*state)->followed()->rows.size();
   }
   return out;
 }

@@ -19,11 +19,14 @@ const RIGHTWARD = { node: { along: 160, across: 72 }, label: { along: 104, acros
 /** @type {Sizes} */
 const DOWNWARD = { node: { along: 72, across: 156 }, label: { along: 92, across: 76 }, gap: 12 };
 
-export const KIND_NAMES = { source: "Source", sink: "Sink", view: "View", topic: "Topic", streams: "Streams", group: "Group" };
+export const KIND_NAMES = {
+  source: "Source", sink: "Sink", view: "View", topic: "Topic", streams: "Streams", group: "Group", service: "Service",
+};
 
 /** @param {NodeReference} node */
 export function nodeHref({ kind, name, connect }) {
   if (kind === "topic") return href("topic", { name });
+  if (kind === "service") return href("clients");
   return ["source", "sink", "view"].includes(kind) ? href("connector", { name, connect }) : href("group", { name });
 }
 

@@ -16,7 +16,7 @@ export interface Status {
 
 export interface GraphNode {
   id: string;
-  kind: "source" | "sink" | "view" | "topic" | "streams" | "group";
+  kind: "source" | "sink" | "view" | "topic" | "streams" | "group" | "service";
   name: string;
   state: string | null;
   problems: string[];

@@ -173,8 +173,15 @@ typed_result read_typed_result(duckdb_v2_connection_handle connection, const own
 bool write_stored_rows(batch_reader& from, duckdb_v2_data_chunk_handle to) {
   auto* const stored = dynamic_cast<stored_row_reader*>(&from);
   if (stored == nullptr) return false;
-  const auto columns = stored->read_cells(get(duckdb_v2_data_chunk_get_capacity, to));
-  for (std::size_t i = 0; i < columns.size(); ++i) write_cells(columns[i], get(duckdb_v2_data_chunk_get_vector, to, i));
+  const auto columns = stored->read_columns(get(duckdb_v2_data_chunk_get_capacity, to));
+  for (std::size_t i = 0; i < columns.size(); ++i) {
+    const auto vector = get(duckdb_v2_data_chunk_get_vector, to, i);
+    if (columns[i].packed.empty()) {
+      write_cells(columns[i].cells, vector);
+    } else {
+      write_packed_cells(columns[i].packed, vector);
+    }
+  }
   return true;
 }
 

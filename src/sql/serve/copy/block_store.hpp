@@ -25,6 +25,10 @@ class block_store {
   [[nodiscard]] result<block> store(std::string_view bytes);
   /// Counts memory that can't go to disk, such as an index. A negative size releases it.
   void charge(std::int64_t size_bytes) { memory_bytes_ += size_bytes; }
+  /// Whether a cache may take this much. A quarter of the budget stays free for new rows.
+  [[nodiscard]] bool can_spare(std::int64_t size_bytes) const {
+    return memory_bytes_ + size_bytes <= memory_bytes_max_ / 4 * 3;
+  }
 
   [[nodiscard]] std::int64_t memory_bytes() const { return memory_bytes_; }
   [[nodiscard]] std::int64_t disk_bytes() const { return disk_bytes_; }

@@ -10,7 +10,8 @@ namespace {
 constexpr std::size_t event_bytes_max = std::size_t{64} << 20U;
 
 std::size_t measure_event(const commit_event& of) {
-  return sizeof of + of.mark.id.size() + of.text.size() + (of.entries.size() * sizeof(commit_event::entry));
+  return sizeof of + of.mark.id.size() + of.text.size() + (of.entries.size() * sizeof(commit_event::entry)) +
+         (of.unreadable.size() * sizeof(key_hash));
 }
 
 }  // namespace

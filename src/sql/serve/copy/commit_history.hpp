@@ -30,6 +30,8 @@ struct commit_event {
   shared_bytes text = {};
   /// The place of each change in the text, sorted by key.
   std::vector<entry> entries = {};
+  /// The keys that have got an unreadable record. The text shows them as removed, so their subscribers must not get it.
+  std::vector<key_hash> unreadable = {};
 };
 
 /// `{"key":{...},"value":{...}}`, with a null value for a removal.
@@ -66,6 +68,8 @@ class commit_history {
 /// The current rows of a view or a compacted topic.
 struct table_copy {
   static constexpr std::size_t default_history_bytes = std::size_t{16} << 20U;
+  /// For a view without a key, which may be as large as its inputs.
+  static constexpr std::size_t recent_rows_max = 1000;
 
   table_copy(table_shape of, block_store& blocks, std::size_t history_bytes = default_history_bytes)
       : shape(std::move(of)), rows(blocks), history(history_bytes) {}

@@ -11,27 +11,47 @@
 #include "sql/views/dataflow.hpp"
 
 namespace moldau::serve {
+namespace {
 
-copy_builder::copy_builder(std::shared_ptr<table_copy> to, std::size_t partitions)
-    : copy_(std::move(to)),
-      shape_(copy_->shape),
-      rows_(shape_.layout, {.columns = shape_.chosen, .needs_all_fields = !shape_.is_view(), .is_current_table = true}),
-      ends_(partitions) {
+/// A larger commit of a view without a key is published in parts, because no snapshot could stand in for it.
+constexpr std::size_t keyless_commit_bytes_max = std::size_t{4} << 20U;
+
+/// With more, the topic's format has probably changed.
+constexpr std::size_t unreadable_keys_max = 10'000;
+
+std::string make_offset_key(std::int64_t at) {
+  return fmt::format(R"({{"_offset":{}}})", at);
+}
+
+}  // namespace
+
+copy_builder::copy_builder(std::shared_ptr<table_copy> to, std::size_t partitions, bool was_empty)
+    : copy_(std::move(to)), shape_(copy_->shape), was_empty_(was_empty), ends_(partitions) {
+  make_decoder();
   if (!shape_.is_view()) keys_.emplace(shape_.layout, sql::row_options{.columns = {shape_.chosen.front()}});
   has_plain_types_ = std::ranges::all_of(shape_.fields, [](const result_field& one) {
     return one.kind <= result_kind::text && one.kind != result_kind::float32;
   });
 }
 
+void copy_builder::make_decoder() {
+  rows_.emplace(shape_.layout, sql::row_options{.columns = shape_.chosen,
+                                                .needs_all_fields = !shape_.is_view(),
+                                                .is_current_table = true,
+                                                .notes_unchanged = !shape_.is_view()});
+}
+
 result<void> copy_builder::add(partition_id partition, const record_view& record) {
   std::int64_t& end = ends_.at(static_cast<std::size_t>(partition.value()));
   MOLDAU_ASSERT(record.offset.value() >= end);
   if (shape_.is_view() && record.offset.value() > end) MOLDAU_TRY(commit());
-  MOLDAU_TRY(shape_.is_view() ? add_view_record(record) : add_topic_record(partition, record));
+  MOLDAU_TRY(!shape_.is_view() ? add_topic_record(partition, record)
+             : shape_.has_key  ? add_view_record(record)
+                               : add_keyless_record(record));
   end = record.offset.value() + 1;
   has_open_commit_ = !is_loading_;
-  return is_loading_ && copy_->rows.staged_count() >= 4 * row_store::segment_rows_max ? copy_->rows.publish({})
-                                                                                      : result<void>();
+  if (has_open_commit_ && open_bytes_ > keyless_commit_bytes_max) return commit();
+  return is_loading_ && copy_->rows.staged_count() >= 4 * row_store::segment_rows_max ? publish({}) : result<void>();
 }
 
 result<void> copy_builder::reach(partition_id partition, offset position, offset stable_end) {
@@ -41,21 +61,11 @@ result<void> copy_builder::reach(partition_id partition, offset position, offset
 
 result<void> copy_builder::finish_loading() {
   if (!bad_keys_.empty()) return std::unexpected(bad_keys_.begin()->second);
+  if (unreadable_.size() > unreadable_keys_max) return fail(errc::invalid_record, unreadable_.begin()->second);
   is_loading_ = false;
   places_ = {};
   copy_->history.start_at(make_mark());
-  return copy_->rows.publish(make_mark());
-}
-
-std::string copy_builder::describe_migrations() const {
-  std::set<std::string> names = rows_.backfilled_columns();
-  names.insert(rows_.reused_columns().begin(), rows_.reused_columns().end());
-  for (const sql::column* const renamed : rows_.renamed_columns()) names.insert(renamed->name);
-  if (names.empty()) return {};
-  return fmt::format(
-      "the source's table has been migrated, so older rows may have other values there in {}; "
-      "a query of these columns with latest() tells more",
-      fmt::join(names, " and "));
+  return publish(make_mark());
 }
 
 commit_mark copy_builder::make_mark() const {
@@ -64,12 +74,25 @@ commit_mark copy_builder::make_mark() const {
 
 result<void> copy_builder::commit() {
   if (!std::exchange(has_open_commit_, false)) return {};
+  if (unreadable_.size() > unreadable_keys_max) return fail(errc::invalid_record, unreadable_.begin()->second);
   ++sequence_;
   commit_event event = make_commit_event(shape_, copy_->rows.list_staged(), make_mark());
+  event.unreadable = std::exchange(newly_unreadable_, {});
   // In this order, a subscriber that has an event finds its rows.
-  const auto published = copy_->rows.publish(event.mark);
+  const auto published = publish(event.mark);
   copy_->history.add(std::move(event));
   return published;
+}
+
+result<void> copy_builder::publish(commit_mark mark) {
+  // Subscribers get no removal for these rows, because the view still has them.
+  for (; row_offsets_.size() > table_copy::recent_rows_max; row_offsets_.pop_front())
+    copy_->rows.stage_removal(make_offset_key(row_offsets_.front()));
+  open_bytes_ = 0;
+  if (!is_loading_ && !unreadable_.empty() && !shared_unreadable_)
+    shared_unreadable_ = std::make_shared<std::map<key_hash, std::string>>(unreadable_);
+  mark.unreadable = shared_unreadable_;
+  return copy_->rows.publish(std::move(mark));
 }
 
 result<void> copy_builder::note_bad_record(std::string_view key, const record_view& record, error why) {
@@ -87,58 +110,38 @@ result<void> copy_builder::add_view_record(const record_view& record) {
   if (*header != shape_.layout.view_header && (record.value || !is_loading_))
     return note_bad_record(key, record, {errc::invalid_record, "the view's rows have different columns"});
   if (!bad_keys_.empty()) bad_keys_.erase(hash_key(key));
-  rows_.clear();
+  rows_->clear();
   if (record.value) {
     record_view plain = record;
     plain.headers = {};
-    if (!has_plain_types_ || !rows_.append(partition_id(0), plain) || rows_.size() == 0) {
-      if (auto done = rows_.append(partition_id(0), record); !done) return note_bad_record(key, record, done.error());
+    if (!has_plain_types_ || !rows_->append(partition_id(0), plain) || rows_->size() == 0) {
+      if (auto done = rows_->append(partition_id(0), record); !done) return note_bad_record(key, record, done.error());
     }
   }
   return stage_decoded(key);
 }
 
-result<void> copy_builder::add_topic_record(partition_id partition, const record_view& record) {
-  if (!record.key) {
-    return fail(errc::invalid_request,
-                fmt::format("the record at offset {} of partition {} has no key; query the topic as topic('name')",
-                            record.offset.value(), partition.value()));
-  }
-  if (record.value && !std::exchange(has_had_values_, true) && !is_loading_)
-    return fail(errc::invalid_record, "the topic has got its first value, which decides its columns");
-  keys_->clear();
-  MOLDAU_TRY(keys_->append(partition, record));
-  encoded_.clear();
-  views::encode_rows(keys_->buffers(), encoded_);
-  std::string_view cells = encoded_.row(0);
-  if (shape_.key_columns.empty()) cells = sql::take_cell(cells).value_or("");
-  if (cells.empty()) return fail(errc::invalid_record, "a record's key has no fields");
-  key_.clear();
-  append_json_row(key_, shape_.key_fields, cells);
-  if (is_loading_ && ends_.size() > 1) {
-    const sql::record_place place{partition.value(), record.offset.value(), record.timestamp_ms};
-    sql::record_place& last = places_.try_emplace(hash_key(key_), place).first->second;
-    if (last.partition < place.partition ? !place.replaces(last)
-                                         : last.partition > place.partition && last.replaces(place))
-      return {};
-    last = place;
-  }
-  if (!bad_keys_.empty()) bad_keys_.erase(hash_key(key_));
-  rows_.clear();
-  if (record.value) {
-    if (auto done = rows_.append(partition, record); !done) return note_bad_record(key_, record, done.error());
-  }
-  return stage_decoded(key_);
+result<void> copy_builder::add_keyless_record(const record_view& record) {
+  const auto header = records::find_view_header(record.headers);
+  if (!header || !record.value) return {};
+  // Such a view keeps its rows when its types become wider, so a load meets earlier headers too.
+  if (*header != shape_.layout.view_header && !is_loading_)
+    return fail(errc::invalid_record, "the view's rows have different columns");
+  rows_->clear();
+  MOLDAU_TRY(rows_->append(partition_id(0), record));
+  row_offsets_.push_back(record.offset.value());
+  open_bytes_ += record.value->size();
+  return stage_decoded(make_offset_key(record.offset.value()));
 }
 
 result<void> copy_builder::stage_decoded(std::string_view key) {
   // A change event of a delete leaves no row either.
-  if (rows_.size() == 0) {
+  if (rows_->size() == 0) {
     copy_->rows.stage_removal(key);
     return {};
   }
   encoded_.clear();
-  views::encode_rows(rows_.buffers(), encoded_);
+  views::encode_rows(rows_->buffers(), encoded_);
   const std::string_view cells = encoded_.row(0);
   return copy_->rows.stage({key, shape_.is_view() ? find_alias(key, cells) : std::nullopt, cells});
 }

@@ -22,10 +22,26 @@ key_hash hash_key(std::string_view key) {
   return {hash.low64, hash.high64};
 }
 
-stored_row row_store::row_at(location at) const {
-  const row_snapshot::part& part = slots_[at.slot].part;
-  const std::uint32_t* const start = &part.segment->starts[at.row];
-  return stored_row::parse({part.bytes.get() + start[0], start[1] - start[0]});
+result<void> commit_mark::check_keys(std::span<const key_hash> keys) const {
+  if (!unreadable) return {};
+  if (keys.empty()) return fail(errc::invalid_record, unreadable->begin()->second);
+  for (const key_hash& key : keys) {
+    if (unreadable->contains(key)) return fail(errc::invalid_record, unreadable->at(key));
+  }
+  return {};
+}
+
+result<void> commit_mark::check_key(std::string_view key) const {
+  if (!unreadable) return {};
+  const key_hash hash = hash_key(key);
+  return check_keys({&hash, 1});
+}
+
+std::optional<stored_row> row_store::find_staged(const key_hash& key) const {
+  for (const staged_change& one : std::views::reverse(staged_)) {
+    if (one.key == key) return one.row.transform([&](location at) { return row_at(at); });
+  }
+  return find(key);
 }
 
 std::optional<stored_row> row_store::find(const key_hash& key) const {
@@ -172,6 +188,7 @@ row_snapshot row_store::take_snapshot() const {
   out.version = version_;
   out.row_count = index_.size();
   out.mark = mark_;
+  out.blocks = &blocks_;
   return out;
 }
 

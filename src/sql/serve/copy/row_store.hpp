@@ -2,6 +2,7 @@
 
 #include <atomic>
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <mutex>
 #include <optional>
@@ -15,6 +16,7 @@
 
 #include "sql/query/row_batch.hpp"
 #include "sql/serve/copy/block_store.hpp"
+#include "sql/serve/copy/column_cache.hpp"
 
 namespace moldau::serve {
 
@@ -61,6 +63,12 @@ struct commit_mark {
   std::uint64_t sequence = 0;
   /// The same in every process.
   std::string id = {};
+  /// The keys whose last record can't be read, each with the reason. They have no row. Null if there are none.
+  std::shared_ptr<const std::map<key_hash, std::string>> unreadable = {};
+
+  /// Fails with `invalid_record` if one of these keys is unreadable. An empty list stands for all keys.
+  [[nodiscard]] result<void> check_keys(std::span<const key_hash> keys) const;
+  [[nodiscard]] result<void> check_key(std::string_view key) const;
 };
 
 /// Rows that were appended together. A replaced row stays, with the version that has removed it.
@@ -70,6 +78,7 @@ struct row_segment {
   std::vector<std::uint32_t> starts;
   /// 0 for a current row.
   std::vector<std::atomic<std::uint64_t>> removed_at;
+  column_cache columns;
 };
 
 /// The rows of one commit. It never changes, takes no lock, and may outlive its store.
@@ -79,17 +88,23 @@ class row_snapshot {
     std::shared_ptr<row_segment> segment;
     block_store::block bytes;
     std::uint32_t rows = 0;
+
+    [[nodiscard]] stored_row row_at(std::uint32_t row) const {
+      const std::uint32_t* const start = &segment->starts[row];
+      return stored_row::parse({bytes.get() + start[0], start[1] - start[0]});
+    }
   };
+
+  /// Whether the row with this entry of `removed_at` is in the snapshot.
+  [[nodiscard]] bool has_row(const std::atomic<std::uint64_t>& removed_at) const {
+    return removed_at.load(std::memory_order_relaxed) - 1 >= version;
+  }
 
   /// Calls `visit` with the `stored_row` of each of the part's rows.
   template <typename Visit>
   void for_each_row(const part& of, const Visit& visit) const {
-    const std::uint32_t* const starts = of.segment->starts.data();
-    const std::atomic<std::uint64_t>* const removed_at = of.segment->removed_at.data();
-    const char* const bytes = of.bytes.get();
     for (std::uint32_t row = 0; row < of.rows; ++row) {
-      if (removed_at[row].load(std::memory_order_relaxed) - 1 < version) continue;
-      visit(stored_row::parse({bytes + starts[row], starts[row + 1] - starts[row]}));
+      if (has_row(of.segment->removed_at[row])) visit(of.row_at(row));
     }
   }
 
@@ -97,6 +112,8 @@ class row_snapshot {
   std::uint64_t version = 0;
   std::size_t row_count = 0;
   commit_mark mark;
+  /// It counts the memory of the segments' caches.
+  block_store* blocks = nullptr;
 };
 
 /// Rows by key, in versions. One thread stages changes and publishes them; any thread reads what is published.
@@ -122,6 +139,8 @@ class row_store {
   };
   /// The last staged change of each key, unless it removes a row that doesn't exist. Valid until the next change.
   [[nodiscard]] std::vector<change> list_staged() const;
+  /// For the writer: the key's row, with the staged changes. Valid until the next change.
+  [[nodiscard]] std::optional<stored_row> find_staged(const key_hash& key) const;
   /// Shows all staged changes at once. It then moves some rows out of segments that are mostly replaced.
   [[nodiscard]] result<void> publish(commit_mark mark);
 
@@ -165,7 +184,7 @@ class row_store {
   };
 
   [[nodiscard]] std::optional<stored_row> find(const key_hash& key) const;
-  [[nodiscard]] stored_row row_at(location at) const;
+  [[nodiscard]] stored_row row_at(location at) const { return slots_[at.slot].part.row_at(at.row); }
   [[nodiscard]] result<void> open_segment(std::size_t row_bytes);
   void apply_staged(commit_mark* mark);
   void remove_row(location at, const key_hash& key);

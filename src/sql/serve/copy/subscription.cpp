@@ -39,7 +39,11 @@ result<shared_bytes> subscription::next(const std::shared_ptr<const table_copy>&
     const auto event = copy_->history.after(sequence_);
     if (!event) return too_slow();
     if (!*event) break;
-    if ((*event)->text.empty()) return begin_snapshot();
+    const auto is_wanted = [&](const key_hash& key) {
+      return keys_.empty() || std::ranges::binary_search(hashes_, key);
+    };
+    // The snapshot fails, unless the key has got another record since.
+    if ((*event)->text.empty() || std::ranges::any_of((*event)->unreadable, is_wanted)) return begin_snapshot();
     sequence_ = (*event)->mark.sequence;
     last_id_ = (*event)->mark.id;
     if (shared_bytes text = keys_.empty() ? (*event)->text : select_changes(**event); !text.empty()) return text;
@@ -50,14 +54,19 @@ result<shared_bytes> subscription::next(const std::shared_ptr<const table_copy>&
 result<shared_bytes> subscription::attach(const std::shared_ptr<const table_copy>& current) {
   copy_.reset();
   hashes_.clear();
+  if (!keys_.empty() && !current->shape.has_key)
+    return fail(errc::invalid_request, "this view has no key, so subscribe to all of its rows");
   for (const std::vector<std::string>& parts : keys_) {
-    std::string key;
-    if (!current->shape.append_key(key, std::vector<std::string_view>(parts.begin(), parts.end()))) {
-      std::string columns;
-      append_json_columns(columns, current->shape.key_fields);
-      return fail(errc::invalid_request, fmt::format("'{}' doesn't fit the key {}", fmt::join(parts, "/"), columns));
+    const std::size_t before = hashes_.size();
+    // As in a lookup, bytes may also be given as they are.
+    for (const bool has_base64 : {true, false}) {
+      std::string key;
+      if (current->shape.append_key(key, std::vector<std::string_view>(parts.begin(), parts.end()), has_base64))
+        hashes_.push_back(hash_key(key));
     }
-    hashes_.push_back(hash_key(key));
+    if (hashes_.size() == before)
+      return fail(errc::invalid_request,
+                  fmt::format("'{}' doesn't fit the key: {}", fmt::join(parts, "/"), current->shape.describe_key()));
   }
   std::ranges::sort(hashes_);
   hashes_.erase(std::ranges::unique(hashes_).begin(), hashes_.end());
@@ -71,32 +80,50 @@ result<shared_bytes> subscription::attach(const std::shared_ptr<const table_copy
   return next(current);
 }
 
-shared_bytes subscription::begin_snapshot() {
+result<shared_bytes> subscription::begin_snapshot() {
   const table_shape& shape = copy_->shape;
   std::string text = "event: snapshot\ndata: {\"columns\":";
   append_json_columns(text, shape.fields);
   append_json_columns(text += R"(,"key":)", shape.key_fields);
-  text += R"(,"changes":[)";
-  has_sent_row_ = false;
   if (keys_.empty()) {
     snapshot_ = copy_->rows.take_snapshot();
     std::ranges::reverse(snapshot_->parts);
-  } else {
+    if (!shape.has_key) order_rows();
+    if (ordered_rows_.size() >= table_copy::recent_rows_max) text += R"(,"truncated":true)";
+  }
+  text += R"(,"changes":[)";
+  has_sent_row_ = false;
+  if (!keys_.empty()) {
     snapshot_.emplace().mark = copy_->rows.look_up_all(hashes_, [&](const stored_row& row) {
       append_change(text += std::exchange(has_sent_row_, true) ? "," : "", shape, {row});
     });
   }
+  if (auto readable = snapshot_->mark.check_keys(hashes_); !readable) {
+    snapshot_.reset();
+    return std::unexpected(std::move(readable).error());
+  }
   return continue_snapshot(std::move(text));
+}
+
+void subscription::order_rows() {
+  for (const row_snapshot::part& part : snapshot_->parts)
+    snapshot_->for_each_row(part, [&](const stored_row& row) { ordered_rows_.push_back(row); });
+  // The keys differ only in the digits of their offsets.
+  std::ranges::sort(ordered_rows_, std::greater(),
+                    [](const stored_row& row) { return std::pair(row.key.size(), row.key); });
 }
 
 shared_bytes subscription::continue_snapshot(std::string text) {
   constexpr std::size_t piece_bytes_min = std::size_t{32} << 10U;
   std::vector<row_snapshot::part>& parts = snapshot_->parts;
-  for (; !parts.empty() && text.size() < piece_bytes_min; parts.pop_back()) {
-    snapshot_->for_each_row(parts.back(), [&](const stored_row& row) {
-      append_change(text += std::exchange(has_sent_row_, true) ? "," : "", copy_->shape, {row});
-    });
-  }
+  const auto append_row = [&](const stored_row& row) {
+    append_change(text += std::exchange(has_sent_row_, true) ? "," : "", copy_->shape, {row});
+  };
+  for (; !ordered_rows_.empty() && text.size() < piece_bytes_min; ordered_rows_.pop_back())
+    append_row(ordered_rows_.back());
+  if (!copy_->shape.has_key && ordered_rows_.empty()) parts.clear();
+  for (; !parts.empty() && text.size() < piece_bytes_min; parts.pop_back())
+    snapshot_->for_each_row(parts.back(), append_row);
   if (parts.empty()) {
     append_event_end(text, snapshot_->mark);
     sequence_ = snapshot_->mark.sequence;

@@ -19,7 +19,8 @@ class subscription {
       : keys_(std::move(keys)), last_id_(std::move(last_id)) {}
 
   /// The stream's next bytes, which are empty if the subscriber has everything. `current` may be another copy than
-  /// before. Errors: `offset_out_of_range` if the subscriber is too slow; `invalid_request` if a key doesn't fit.
+  /// before. Errors: `offset_out_of_range` if the subscriber is too slow; `invalid_request` if a key doesn't fit;
+  /// `invalid_record` if a wanted row can't be read.
   [[nodiscard]] result<shared_bytes> next(const std::shared_ptr<const table_copy>& current);
 
   /// Whether the last bytes have ended in the middle of an event.
@@ -33,7 +34,8 @@ class subscription {
 
  private:
   [[nodiscard]] result<shared_bytes> attach(const std::shared_ptr<const table_copy>& current);
-  [[nodiscard]] shared_bytes begin_snapshot();
+  [[nodiscard]] result<shared_bytes> begin_snapshot();
+  void order_rows();
   [[nodiscard]] shared_bytes continue_snapshot(std::string text);
   [[nodiscard]] shared_bytes select_changes(const commit_event& from) const;
 
@@ -44,6 +46,8 @@ class subscription {
   std::vector<key_hash> hashes_;
   std::uint64_t sequence_ = 0;
   std::optional<row_snapshot> snapshot_;
+  /// For a view without a key: the snapshot's unsent rows, the oldest last.
+  std::vector<stored_row> ordered_rows_;
   bool has_sent_row_ = false;
 };
 

@@ -6,6 +6,7 @@
 #include <charconv>
 
 #include "core/base/assert.hpp"
+#include "core/values/base64.hpp"
 #include "core/values/json.hpp"
 #include "moldau/connect/utf8.hpp"
 #include "sql/query/column_buffer.hpp"
@@ -35,7 +36,8 @@ bool append_converted_part(std::string& to, sql::column type, const result_field
 
 }  // namespace
 
-table_shape::table_shape(std::string_view topic_id, sql::topic_layout from) : layout(std::move(from)) {
+table_shape::table_shape(std::string_view topic_id, sql::topic_layout from, std::int64_t begin_sum)
+    : layout(std::move(from)) {
   using enum sql::column_source;
   for (std::size_t i = 0; i < layout.columns.size(); ++i) {
     const sql::column_source source = layout.sources[i];
@@ -45,7 +47,9 @@ table_shape::table_shape(std::string_view topic_id, sql::topic_layout from) : la
   }
   if (is_view()) {
     const connect::schema type = records::read_view_header(layout.view_header).value().key;
-    for (std::size_t i = 0; i < type.field_count(); ++i) {
+    has_key = static_cast<bool>(type);
+    if (!has_key) key_parts = {{.name = "_offset", .kind = sql::type_kind::integer}};
+    for (std::size_t i = 0; has_key && i < type.field_count(); ++i) {
       const auto found = std::ranges::find(columns, type.field_name(i), &sql::column::field);
       if (found != columns.end()) key_columns.push_back(static_cast<std::size_t>(found - columns.begin()));
       key_parts.push_back(found != columns.end() ? *found : sql::column{.name = std::string(type.field_name(i))});
@@ -59,12 +63,22 @@ table_shape::table_shape(std::string_view topic_id, sql::topic_layout from) : la
   }
   MOLDAU_ASSERT(!key_parts.empty());
   for (const sql::column& part : key_parts) key_fields.push_back(to_field(part));
-  std::string described;
+  has_bytes_key = std::ranges::contains(key_fields, result_kind::bytes, &result_field::kind);
+  std::string described = std::to_string(begin_sum);
   append_json_columns(described, fields);
   epoch = fmt::format("{}.{:08x}.", topic_id, hash_key(described).low >> 32U);
 }
 
-bool table_shape::append_key(std::string& to, std::span<const std::string_view> parts) const {
+std::string table_shape::describe_key() const {
+  std::string out;
+  for (const result_field& part : key_fields) {
+    out += fmt::format("{}{} ({})", out.empty() ? "" : ", ", part.name,
+                       part.kind == result_kind::bytes ? "bytes in base64" : type_name(part));
+  }
+  return out;
+}
+
+bool table_shape::append_key(std::string& to, std::span<const std::string_view> parts, bool has_base64) const {
   if (parts.size() != key_parts.size()) return false;
   for (std::size_t i = 0; i < parts.size(); ++i) {
     const std::string_view text = parts[i];
@@ -78,6 +92,10 @@ bool table_shape::append_key(std::string& to, std::span<const std::string_view> 
       const auto [end, failure] = std::from_chars(text.data(), text.data() + text.size(), number);
       if (failure != std::errc() || end != text.data() + text.size()) return false;
       append_integer(to, number);
+    } else if (key_fields[i].kind == result_kind::bytes) {
+      const std::optional<std::string> bytes = has_base64 ? values::from_base64(text) : std::string(text);
+      if (!bytes) return false;
+      append_json_cell(to, key_fields[i], *bytes);
     } else if (!append_converted_part(to, key_parts[i], key_fields[i], text)) {
       return false;
     }

@@ -23,7 +23,7 @@ rt::task<result<void>> send_until_error(service_parts& parts, user_access& user,
     if (!table) co_return std::unexpected(table.error());
     const auto state = (*table)->state();
     if (state && !*state) co_return std::unexpected(state->error());
-    if (state && !(*state)->copy) co_return needs_key(name);
+    if (state && !(*state)->followed()) co_return needs_key(name);
     if (state && !events.is_within_event() && ((*state)->warning ? *(*state)->warning : "") != warning) {
       warning = (*state)->warning ? *(*state)->warning : "";
       client.output += "event: status\ndata: {\"warning\":";
@@ -31,7 +31,7 @@ rt::task<result<void>> send_until_error(service_parts& parts, user_access& user,
       client.output += warning.empty() ? "null}\n\n" : "}\n\n";
     }
     result<shared_bytes> next;
-    if (state) next = events.next((*state)->copy);
+    if (state) next = events.next((*state)->followed());
     if (!next) co_return std::unexpected(next.error());
     const rt::time_point now = parts.home.now();
     if (!state || !events.is_ahead()) attached_at = now;
@@ -56,12 +56,12 @@ rt::task<result<void>> stream_events(service_parts& parts, user_access& user, ch
                                      response_writer& responses, stream_request request, table_state opened) {
   std::vector<std::vector<std::string>> keys;
   for (const std::string& text : request.keys) {
-    auto key = read_key_parameter(text, opened.copy->shape.key_parts.size());
+    auto key = read_key_parameter(text, opened.followed()->shape.key_parts.size());
     if (!key) co_return std::unexpected(key.error());
     keys.push_back(*std::move(key));
   }
   subscription events(std::move(keys), std::move(request.last_id));
-  const result<shared_bytes> first = events.next(opened.copy);
+  const result<shared_bytes> first = events.next(opened.followed());
   if (!first) co_return std::unexpected(first.error());
   // A subscriber must not keep a replaced copy alive.
   opened = {};

@@ -8,6 +8,7 @@
 #include "core/http/codec.hpp"
 #include "core/http/target.hpp"
 #include "core/values/json.hpp"
+#include "sql/query/names.hpp"
 #include "sql/serve/http/event_stream.hpp"
 #include "sql/serve/http/requests.hpp"
 #include "sql/serve/http/responses.hpp"
@@ -76,14 +77,27 @@ class http_connection {
   /// Returns false if `key_parts_` don't fit the key.
   bool answer_lookup(const table_state& table) {
     const table_shape& shape = table.copy->shape;
-    key_.clear();
-    if (!shape.append_key(key_, key_parts_)) return false;
     bool is_found = false;
-    table.copy->rows.look_up(key_, [&](const stored_row* row, const commit_mark& mark) {
-      is_found = row != nullptr;
-      cells_ = is_found ? row->cells : "";
-      headers_.assign("Moldau-Commit: ").append(mark.id).append("\r\n");
-    });
+    result<void> readable;
+    const auto look_up = [&](bool has_base64) {
+      key_.clear();
+      if (!shape.append_key(key_, key_parts_, has_base64)) return false;
+      table.copy->rows.look_up(key_, [&](const stored_row* row, const commit_mark& mark) {
+        is_found = row != nullptr;
+        cells_ = is_found ? row->cells : "";
+        if (!is_found) readable = mark.check_key(key_);
+        headers_.assign("Moldau-Commit: ").append(mark.id).append("\r\n");
+      });
+      return true;
+    };
+    const bool fits = look_up(true);
+    // One key that isn't UTF-8 turns all of a topic's text keys into bytes.
+    if (!is_found && readable && shape.has_bytes_key) look_up(false);
+    if (!readable) {
+      responses_.add_error(readable.error());
+      return true;
+    }
+    if (!fits && !is_found) return false;
     user_->count_lookup();
     if (table.warning) append_warning_header(headers_, *table.warning);
     body_ = is_found ? "" : R"({"error":{"code":"no_row","message":"no row has this key"}})";
@@ -172,15 +186,19 @@ class http_connection {
     const bool is_events = is_view && path.size() == 3 && path[2] == "events";
     const bool is_row = is_view && path.size() > 3 && path[2] == "rows";
     const bool is_query = target.path == "/query";
-    if (!is_events && !is_row && !is_query && target.path != "/health" && target.path != "/metrics")
-      co_return fail(errc::not_found, "the paths are /views/NAME/rows/KEY, /views/NAME/events and /query");
+    const bool is_list =
+        !path.empty() && path[0] == "views" && (path.size() <= 2 || (path.size() == 3 && path[2] == "rows"));
+    if (!is_events && !is_row && !is_query && !is_list && target.path != "/health" && target.path != "/metrics")
+      co_return fail(errc::not_found,
+                     "the paths are /views, /views/NAME/rows, /views/NAME/rows/KEY, /views/NAME/events and /query");
     if (request.verb == http::method::options) {
       responses_.add(200, "",
                      "Access-Control-Allow-Headers: Authorization, Content-Type, "
                      "Last-Event-ID\r\nAccess-Control-Max-Age: 600\r\n");
       co_return result<void>();
     }
-    const bool is_read = request.verb == http::method::get || (request.verb == http::method::head && !is_events);
+    const bool is_read =
+        request.verb == http::method::get || (request.verb == http::method::head && !is_events && !is_list);
     if (is_query ? request.verb != http::method::post : !is_read) {
       responses_.add_error(405, "bad_request", is_query ? "this path needs POST" : "this path needs GET",
                            is_query ? "Allow: POST\r\n" : "Allow: GET\r\n");
@@ -200,30 +218,33 @@ class http_connection {
       } else if (name == "after" && is_events) {
         // A browser that reconnects repeats the URL, and has a later id in the header.
         if (stream.last_id.empty()) stream.last_id = value;
-      } else {
+      } else if (name != "_") {
+        // jQuery adds that one against caches.
         co_return fail(errc::invalid_argument, fmt::format("the parameter {}={} is unknown", name, value));
       }
     }
     if (is_query) co_return co_await answer_query(request.body, waits);
-    result<table_state> table = co_await user_->open(path[1], waits, {});
+    if (is_list) {
+      const std::string query = path.size() == 1 ? "SHOW TABLES" : "FROM " + sql::quote_name(path[1]);
+      co_return co_await answer_query(query, waits);
+    }
+    result<table_state> table = co_await user_->open(path[1], waits, client_.watch_for_end());
     if (!table) co_return std::unexpected(table.error());
-    if (!table->copy) co_return needs_key(path[1]);
+    if (!(is_events ? table->followed() : table->copy)) co_return needs_key(path[1]);
     stream.table = path[1];
     if (is_events)
       co_return co_await stream_events(parts_, *user_, client_, responses_, std::move(stream), *std::move(table));
     key_parts_.assign(path.begin() + 3, path.end());
     if (answer_lookup(*table)) co_return result<void>();
-    std::string key;
-    append_json_columns(key, table->copy->shape.key_fields);
-    co_return fail(errc::invalid_argument,
-                   fmt::format("the path must end with a value for each part of the key {}", key));
+    co_return fail(errc::invalid_argument, fmt::format("the path must end with a value for each part of the key: {}",
+                                                       table->copy->shape.describe_key()));
   }
 
   rt::task<result<void>> answer_query(const std::string& body, bool waits) {
     auto request = read_query_body(body);
     if (!request) co_return std::unexpected(request.error());
     request->waits_for_writes |= waits;
-    const auto answer = co_await user_->query(*std::move(request), {});
+    const auto answer = co_await user_->query(*std::move(request), client_.watch_for_end());
     if (!answer) co_return std::unexpected(answer.error());
     co_await send_query_answer(**answer, client_, responses_);
     co_return result<void>();

@@ -10,9 +10,10 @@ namespace {
 
 std::string_view classify_engine_error(std::string_view message) {
   static constexpr std::pair<std::string_view, std::string_view> states[] = {
-      {"Parser Error", "42601"},        {"Referenced column", "42703"}, {"Function with name", "42883"},
-      {"No function matches", "42883"}, {"Conversion Error", "22P02"},  {"Out of Range Error", "22003"},
-      {"Out of Memory Error", "53200"}, {"Permission Error", "42501"},  {"Invalid Input Error", "22023"}};
+      {"Parser Error", "42601"},        {"Referenced column", "42703"},   {"Function with name", "42883"},
+      {"No function matches", "42883"}, {"Conversion Error", "22P02"},    {"Out of Range Error", "22003"},
+      {"Division by zero", "22012"},    {"Out of Memory Error", "53200"}, {"Permission Error", "42501"},
+      {"Invalid Input Error", "22023"}};
   message = message.substr(0, message.find('\n'));
   for (const auto& [words, state] : states) {
     if (message.contains(words)) return state;

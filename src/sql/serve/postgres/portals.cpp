@@ -50,6 +50,7 @@ rt::task<outcome<void>> session::describe_statement(portal& to) {
     co_return outcome<void>();
   }
   if (state_.status() == 'E') co_return std::unexpected(aborted_transaction);
+  if (of.use.kind == query_use::action::fetch) co_return fetch_rows(to, true);
   if (of.may_be_lookup) {
     const result<table_state> table = co_await source_.open(std::string(of.lookup.table), false, begin_waiting());
     if (table && table->copy && of.lookup.resolve(table->copy->shape)) {
@@ -69,6 +70,7 @@ rt::task<outcome<void>> session::describe_statement(portal& to) {
   for (std::size_t i = 0; done && i < of.parameter_types.size(); ++i) {
     if (of.parameter_types[i] == 0) of.parameter_types[i] = to_column_type(to.answer->result.parameters.at(i)).oid;
   }
+  if (of.use.kind == query_use::action::declare) to.columns.clear();
   co_return done;
 }
 
@@ -79,6 +81,8 @@ rt::task<outcome<void>> session::run(portal& to) {
     done = run_command(to);
   } else if (state_.status() == 'E') {
     done = std::unexpected(aborted_transaction);
+  } else if (of.use.kind == query_use::action::fetch) {
+    done = fetch_rows(to, false);
   } else if (!of.tokens.empty()) {
     const bool waits = state_.variables().waits_for_writes();
     std::optional<table_state> table = of.may_be_lookup && !waits ? source_.find_open(of.lookup.table) : std::nullopt;
@@ -91,6 +95,7 @@ rt::task<outcome<void>> session::run(portal& to) {
       if (opened) table = *std::move(opened);
     }
     if (!table || !look_up(to, *table)) done = co_await ask_engine(to, false);
+    if (done && of.use.kind == query_use::action::declare) done = declare_cursor(to);
   }
   if (done) done = check_columns(to);
   to.has_run = done.has_value();
@@ -110,6 +115,10 @@ outcome<void> session::run_command(portal& to) {
     statement_bytes_ = 0;
   } else if (reply->deallocated && !forget_statement(*reply->deallocated)) {
     return std::unexpected(find_statement(*reply->deallocated).error());
+  }
+  if (const std::vector<token>& tokens = to.of->tokens; tokens[0].is("close")) {
+    const auto cursor = portals_.find(tokens.back().content());
+    if (cursor != portals_.end() && &cursor->second != &to) portals_.erase(cursor);
   }
   must_close_portals_ |= reply->closes_portals;
   to.tag = std::move(reply->tag);
@@ -141,9 +150,13 @@ bool session::look_up(portal& to, const table_state& table) {
   }
   key_.clear();
   if (!shape.append_key(key_, key_parts_)) return false;
-  table.copy->rows.look_up(key_, [&](const stored_row* row, const commit_mark&) {
+  bool is_readable = true;
+  table.copy->rows.look_up(key_, [&](const stored_row* row, const commit_mark& mark) {
     if (row != nullptr) to.found.add(row->cells, 1);
+    is_readable = row != nullptr || mark.check_key(key_).has_value();
   });
+  // The engine's table has the error.
+  if (!is_readable) return false;
   source_.count_lookup();
   to.copy = table.copy;
   to.fields = shape.fields;
@@ -190,7 +203,7 @@ outcome<void> session::check_columns(const portal& of) const {
 }
 
 void session::append_description(const portal& of) {
-  if (of.columns.empty()) return append_empty_message(out_, 'n');
+  if (of.columns.empty() || of.of->use.kind == query_use::action::copy) return append_empty_message(out_, 'n');
   const length_prefix message(out_, 'T');
   append_big_endian(out_, static_cast<std::int16_t>(of.columns.size()));
   for (std::size_t i = 0; i < of.columns.size(); ++i) {
@@ -206,9 +219,10 @@ void session::append_description(const portal& of) {
 }
 
 rt::task<outcome<void>> session::send_rows(portal& from, std::size_t rows_max) {
-  constexpr std::size_t flush_bytes = std::size_t{64} << 10U;
+  if (from.of->use.kind == query_use::action::copy) co_return co_await send_copy_data(from);
   const sql::row_batch& rows = from.answer ? from.answer->result.rows : from.found;
-  const std::size_t count = std::min(rows.size() - from.next_row, rows_max == 0 ? SIZE_MAX : rows_max);
+  const std::size_t end_row = std::min(rows.size(), from.end_row);
+  const std::size_t count = std::min(end_row - from.next_row, rows_max == 0 ? SIZE_MAX : rows_max);
   for (const std::size_t end = from.next_row + count; from.next_row < end; ++from.next_row) {
     if (out_.size() >= flush_bytes) {
       has_ended_ = !co_await flush_();
@@ -223,7 +237,7 @@ rt::task<outcome<void>> session::send_rows(portal& from, std::size_t rows_max) {
       append_value(out_, from.fields[index], cells_[index], from.is_binary(i), state_.variables().time_zone());
     }
   }
-  if (from.next_row < rows.size()) {
+  if (from.next_row < end_row) {
     append_empty_message(out_, 's');
     co_return outcome<void>();
   }

@@ -109,6 +109,7 @@ rt::task<void> server::run_session(channel& client, startup_request startup, use
   session running(user, {std::move(startup.variables), startup.user}, out, [&client] { return client.flush(); });
   const std::shared_ptr<void> entry(nullptr, [this, key](void*) { sessions_.erase(key); });
   sessions_.emplace(key, &running);
+  const std::stop_callback on_leaving(client.watch_for_end(), [&running] { running.cancel(); });
   bool is_open = co_await running.handle({.type = 'S'});
   while (is_open) {
     const auto next = find_message(client.input(), true, message_bytes_max);

@@ -12,7 +12,6 @@ namespace moldau::serve::postgres {
 namespace {
 
 constexpr std::size_t statements_bytes_max = std::size_t{16} << 20U;
-constexpr std::size_t portals_max = 64;
 /// PostgreSQL's type `unknown`.
 constexpr std::uint32_t open_type = 705;
 constexpr std::uint32_t oid_array_type = 1028;
@@ -28,13 +27,20 @@ bool is_binary_format(std::string_view formats, std::size_t index) {
 
 }  // namespace
 
-void session::statement::parse() {
+outcome<void> session::statement::parse() {
   split_tokens(text, tokens);
   while (!tokens.empty() && tokens.back().is(";")) tokens.pop_back();
   may_be_lookup = lookup.parse(tokens);
   is_command = !may_be_lookup && !tokens.empty() && session_state::is_command(tokens);
   parameter_types.clear();
   described.reset();
+  use.kind = query_use::action::send;
+  if (may_be_lookup || is_command) return {};
+  auto parsed = query_use::parse(tokens);
+  if (!parsed) return std::unexpected(std::move(parsed).error());
+  use = *std::move(parsed);
+  if (!use.query.empty()) split_tokens(text = std::exchange(use.query, {}), tokens);
+  return {};
 }
 
 void session::portal::close() {
@@ -47,6 +53,7 @@ void session::portal::close() {
   columns.clear();
   binary_columns.clear();
   next_row = 0;
+  end_row = SIZE_MAX;
   tag.clear();
 }
 
@@ -114,13 +121,14 @@ rt::task<outcome<void>> session::run_script(std::string_view text) {
     to.of = spare_statement_;
     to.of->text.assign(start, end);
     start = end + (i < script_.size() ? 1 : 0);
-    to.of->parse();
+    outcome<void> done = to.of->parse();
+    if (!done) co_return done;
     to.arguments.clear();
     if (to.of->tokens.empty()) continue;
     is_empty = false;
-    outcome<void> done = co_await run(to);
+    done = co_await run(to);
     if (!done) co_return done;
-    if (!to.columns.empty()) append_description(to);
+    if (!to.columns.empty() && to.of->use.kind != query_use::action::copy) append_description(to);
     done = co_await send_rows(to, 0);
     if (!done) co_return done;
   }
@@ -139,7 +147,7 @@ outcome<void> session::parse(body_reader in) {
   if (name.empty() && spare_statement_.use_count() != 1) spare_statement_ = std::make_shared<statement>();
   const std::shared_ptr<statement> added = name.empty() ? spare_statement_ : std::make_shared<statement>();
   added->text = text;
-  added->parse();
+  if (auto parsed = added->parse(); !parsed) return parsed;
   for (body_reader each(types); !each.is_complete();) {
     const auto type = each.take<std::uint32_t>();
     added->parameter_types.push_back(type == open_type ? 0 : type);

@@ -10,6 +10,7 @@
 
 #include "sql/serve/data_source.hpp"
 #include "sql/serve/postgres/lookup.hpp"
+#include "sql/serve/postgres/query_use.hpp"
 #include "sql/serve/postgres/session_state.hpp"
 
 namespace moldau::serve::postgres {
@@ -28,8 +29,13 @@ class session {
   void cancel() { running_.request_stop(); }
 
  private:
+  static constexpr std::size_t portals_max = 64;
+  static constexpr std::size_t flush_bytes = std::size_t{64} << 10U;
+
   struct statement {
+    /// Of `DECLARE` and `COPY`, only the query stays.
     std::string text;
+    query_use use;
     std::vector<token> tokens;
     bool is_command = false;
     /// Whether `lookup` has its plan.
@@ -41,7 +47,7 @@ class session {
     std::optional<std::vector<std::uint32_t>> described;
 
     /// Parses `text`.
-    void parse();
+    [[nodiscard]] outcome<void> parse();
     /// An estimate of its memory.
     [[nodiscard]] std::size_t size_bytes() const {
       return sizeof *this + text.size() + (tokens.size() * sizeof(token)) + (parameter_types.size() * 4);
@@ -64,6 +70,8 @@ class session {
     std::span<const result_field> fields;
     std::vector<lookup_plan::column> columns;
     std::size_t next_row = 0;
+    /// `FETCH` ends before the answer does.
+    std::size_t end_row = SIZE_MAX;
     /// Empty for a query.
     std::string tag;
 
@@ -101,6 +109,12 @@ class session {
   /// Sends up to `rows_max` rows, or all for 0.
   rt::task<outcome<void>> send_rows(portal& from, std::size_t rows_max);
   [[nodiscard]] std::stop_token begin_waiting();
+
+  // In cursors.cpp.
+  /// Moves the portal's answer into a new portal.
+  [[nodiscard]] outcome<void> declare_cursor(portal& from);
+  [[nodiscard]] outcome<void> fetch_rows(portal& to, bool only_describes);
+  rt::task<outcome<void>> send_copy_data(portal& from);
 
   data_source& source_;
   session_state state_;

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include <charconv>
 #include <vector>
 
 #include "core/values/hex.hpp"
@@ -10,6 +11,7 @@
 #include "moldau/connect/decimal.hpp"
 #include "moldau/connect/utf8.hpp"
 #include "sql/query/numbers.hpp"
+#include "sql/serve/query/tokens.hpp"
 
 namespace moldau::serve {
 namespace {
@@ -32,8 +34,18 @@ result<std::string> make_decimal_literal(std::string_view text) {
 result<std::string> make_text_literal(std::string_view text) {
   if (!connect::is_utf8(text) || text.contains('\0'))
     return fail(errc::invalid_argument, "a parameter must be text in UTF-8, without a zero byte");
+  if (has_unicode_space(text)) return fmt::format("decode(from_hex('{}'))", values::to_hex(text));
   // Without the parentheses, it could continue a string before it, or take a prefix such as E.
   return "(" + sql::quote_text(text) + ")";
+}
+
+std::string_view find_untyped_number(std::string_view literal) {
+  if (literal.size() < 5 || !literal.starts_with("('") || !literal.ends_with("')")) return {};
+  const std::string_view text = literal.substr(2, literal.size() - 4);
+  if (text.find_first_not_of("0123456789+-.eE") != std::string_view::npos) return {};
+  double unused = 0;
+  const auto [end, code] = std::from_chars(text.data() + (text[0] == '+' ? 1 : 0), text.data() + text.size(), unused);
+  return code == std::errc() && end == text.data() + text.size() ? text : std::string_view();
 }
 
 result<std::string> make_literal(result_kind kind, std::string_view text) {

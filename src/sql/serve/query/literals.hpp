@@ -20,6 +20,11 @@ namespace moldau::serve {
 
 /// A text whose type is that of its place in the query.
 [[nodiscard]] result<std::string> make_text_literal(std::string_view text);
+/// The number within a literal of `make_text_literal`. Empty for any other text or literal.
+[[nodiscard]] std::string_view find_untyped_number(std::string_view literal);
+[[nodiscard]] inline bool is_untyped_fraction(std::string_view literal) {
+  return find_untyped_number(literal).find_first_of(".eE") != std::string_view::npos;
+}
 /// A scalar of this kind, in PostgreSQL's text form. A decimal keeps its own digits.
 [[nodiscard]] result<std::string> make_literal(result_kind kind, std::string_view text);
 [[nodiscard]] std::string make_null_literal(const result_field& type);

@@ -129,6 +129,11 @@ constexpr catalog_definition catalog_macros[] = {
     {"json_build_object", R"sql((a, b) AS json_object(a::TEXT, b), (a, b, c, d) AS json_object(a::TEXT, b, c::TEXT, d),
         (a, b, c, d, e, f, g, h, i, j, k, l, m, n) AS json_object(a::TEXT, b, c::TEXT, d, e::TEXT, f, g::TEXT, h,
         i::TEXT, j, k::TEXT, l, m::TEXT, n))sql"},
+    // Superset writes the bounds of a time range so.
+    {"to_date", "(x, pattern) AS if(pattern = 'YYYY-MM-DD', x, error('strptime takes other patterns'))::DATE"},
+    {"to_timestamp", R"sql((x) AS system.main.to_timestamp(x), (x, pattern) AS if(
+        pattern IN ('YYYY-MM-DD HH24:MI:SS', 'YYYY-MM-DD HH24:MI:SS.US'), x,
+        error('strptime takes other patterns'))::TIMESTAMPTZ)sql"},
     {"array_lower", "(x, dimension) AS if(len(x) > 0, 1, NULL)"},
     {"array_upper", "(x, dimension) AS nullif(len(x), 0)"},
     {"set_config", "(name, value, is_local) AS if(name = 'jit', value, error('use SET instead of set_config'))"},

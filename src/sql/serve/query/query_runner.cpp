@@ -14,18 +14,23 @@ namespace moldau::serve {
 
 class query_runner::user_engine {
  public:
-  user_engine(std::shared_ptr<account> of, std::string zone, const options& with, table_registry& tables)
-      : user(std::move(of)), time_zone(std::move(zone)), tables_(user, with, tables) {}
+  user_engine(std::shared_ptr<account> of, const query_request& first, const options& with, table_registry& tables)
+      : user(std::move(of)), time_zone(first.time_zone), is_postgres(first.is_postgres), tables_(user, with, tables) {}
 
   result<void> open(const options& with) {
     const sql::engine_lock lock{.memory_bytes = static_cast<std::uint64_t>(with.query_memory_bytes),
                                 .threads = with.query_threads};
-    MOLDAU_TRY_ASSIGN(engine_, sql::open_engine({.tables = &tables_,
-                                                 .lock = lock,
-                                                 .startup = {"SET GLOBAL TimeZone = " + sql::quote_text(time_zone)},
-                                                 .defers_macros = true}));
+    std::vector<std::string> startup = {"SET GLOBAL TimeZone = " + sql::quote_text(time_zone)};
+    if (is_postgres)
+      startup.insert(startup.end(),
+                     {"SET GLOBAL default_null_order = 'postgres'", "SET GLOBAL ieee_floating_point_ops = false"});
+    MOLDAU_TRY_ASSIGN(
+        engine_,
+        sql::open_engine({.tables = &tables_, .lock = lock, .startup = std::move(startup), .defers_macros = true}));
     typed_ = dynamic_cast<sql::typed_engine*>(engine_.get());
     if (typed_ == nullptr) return fail(errc::invalid_config, "the SQL engine is of another release than the program");
+    // One more share is for the idle engines.
+    typed_->limit_allocations(with.query_memory_bytes, (queries_max + 1) * with.query_memory_bytes);
     return {};
   }
 
@@ -42,6 +47,7 @@ class query_runner::user_engine {
 
   const std::shared_ptr<account> user;
   const std::string time_zone;
+  const bool is_postgres;
 
  private:
   result<sql::typed_result> answer(const query_request& request, std::size_t result_bytes_max,
@@ -56,8 +62,13 @@ class query_runner::user_engine {
                              .needs_all_fields = parsed.may_have_star,
                              .hides_topics = request.only_describes,
                              .described = query.described});
+    if (!request.only_describes && std::ranges::any_of(arguments, is_untyped_fraction)) {
+      MOLDAU_TRY(type_fractions(request, stop, arguments));
+      MOLDAU_TRY_ASSIGN(query, translate_query(request.text, arguments, request.is_postgres));
+      parsed.text = query.text;
+    }
     // The catalog's texts are names, whose order is that of the alphabet.
-    sql::typed_query typed{parsed.text, !query.reads_catalog, stop, result_bytes_max};
+    sql::typed_query typed{query.explain + parsed.text, !query.reads_catalog, stop, result_bytes_max, is_postgres};
     if (!request.only_describes) {
       auto fetched = typed_->fetch(typed);
       if (!fetched && !stop.stop_requested() && tables_.widen_samples()) fetched = typed_->fetch(typed);
@@ -69,11 +80,26 @@ class query_runner::user_engine {
     if (std::ranges::contains(arguments, "")) {
       MOLDAU_TRY(infer_parameters(request, stop, arguments, parameters));
       MOLDAU_TRY_ASSIGN(query, translate_query(request.text, arguments, request.is_postgres));
-      typed.text = query.text;
+      typed.text = query.explain + query.text;
     }
     MOLDAU_TRY_ASSIGN(sql::typed_result described, typed_->describe(typed));
     described.parameters = std::move(parameters);
     return described;
+  }
+
+  /// DuckDB would round the text '1.555' to the type of the column that it is compared with.
+  result<void> type_fractions(const query_request& request, const std::stop_token& stop,
+                              std::vector<std::string>& arguments) {
+    std::vector<std::string> open = arguments;
+    std::ranges::replace_if(open, is_untyped_fraction, "");
+    std::vector<result_field> types(arguments.size(), {.kind = result_kind::unknown});
+    MOLDAU_TRY(infer_parameters(request, stop, open, types));
+    for (std::size_t i = 0; i < arguments.size(); ++i) {
+      const result_kind kind = types[i].kind;
+      if (kind != result_kind::decimal && (kind < result_kind::int16 || kind > result_kind::int64)) continue;
+      MOLDAU_TRY_ASSIGN(arguments[i], make_literal(kind, find_untyped_number(arguments[i])));
+    }
+    return {};
   }
 
   /// DuckDB stops at the first parameter whose place doesn't tell its type. That one gets a likely type, and the others
@@ -143,18 +169,19 @@ query_runner::query_runner(const options& with, table_registry& tables) : option
 query_runner::~query_runner() = default;
 
 result<std::unique_ptr<query_runner::user_engine>> query_runner::take(const std::shared_ptr<account>& user,
-                                                                      const std::string& time_zone) {
+                                                                      const query_request& request) {
   {
     const std::scoped_lock lock(mutex_);
-    const auto found =
-        std::ranges::find_if(idle_, [&](const auto& one) { return one->user == user && one->time_zone == time_zone; });
+    const auto found = std::ranges::find_if(idle_, [&](const auto& one) {
+      return one->user == user && one->time_zone == request.time_zone && one->is_postgres == request.is_postgres;
+    });
     if (found != idle_.end()) {
       std::unique_ptr<user_engine> out = std::move(*found);
       idle_.erase(found);
       return out;
     }
   }
-  auto out = std::make_unique<user_engine>(user, time_zone, options_, tables_);
+  auto out = std::make_unique<user_engine>(user, request, options_, tables_);
   MOLDAU_TRY(out->open(options_));
   return out;
 }
@@ -163,7 +190,7 @@ result<query_answer> query_runner::run(const std::shared_ptr<account>& user, con
                                        std::size_t result_bytes_max, const std::stop_token& stop) {
   constexpr std::size_t idle_engines_max = 8;
   if (stop.stop_requested()) return fail(errc::cancelled);
-  MOLDAU_TRY_ASSIGN(std::unique_ptr<user_engine> engine, take(user, request.time_zone));
+  MOLDAU_TRY_ASSIGN(std::unique_ptr<user_engine> engine, take(user, request));
   auto answer = engine->run(request, result_bytes_max, stop);
   // DuckDB refuses all queries after an internal error.
   if (!answer && (answer.error().message.contains("INTERNAL") || answer.error().message.contains("FATAL")))

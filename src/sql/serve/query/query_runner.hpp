@@ -14,6 +14,9 @@ namespace moldau::serve {
 /// traces in it, such as the values of a `PIVOT`. Any thread may call it.
 class query_runner {
  public:
+  /// The number of queries that may run at once.
+  static constexpr unsigned queries_max = 4;
+
   query_runner(const options& with, table_registry& tables);
   ~query_runner();
 
@@ -25,7 +28,7 @@ class query_runner {
   class user_engine;
 
   [[nodiscard]] result<std::unique_ptr<user_engine>> take(const std::shared_ptr<account>& user,
-                                                          const std::string& time_zone);
+                                                          const query_request& request);
 
   const options& options_;
   table_registry& tables_;

@@ -67,9 +67,9 @@ result<std::vector<std::string>> served_catalog::list_tables() {
   return statement_.hides_topics ? std::vector<std::string>() : user_->list_readable(statement_.stop);
 }
 
-result<views::positions> served_catalog::await_writes(const std::string& topic) {
+result<topic_ends> served_catalog::await_writes(const std::string& topic) {
   if (statement_.waits_for_writes && !awaited_.contains(topic)) {
-    MOLDAU_TRY_ASSIGN(auto ends, await_earlier_writes(options_.reading, tables_.admin(), topic, statement_.stop));
+    MOLDAU_TRY_ASSIGN(auto ends, await_earlier_writes(options_, tables_.admin(), topic, statement_.stop));
     awaited_[topic] = std::move(ends);
   }
   return awaited_[topic];
@@ -97,14 +97,20 @@ result<std::shared_ptr<const sql::table>> served_catalog::open_table(const sql::
   }
   sql::table_request exact = request;
   exact.name = exact_names_[request.name];
-  MOLDAU_TRY_ASSIGN(const views::positions ends, await_writes(exact.name));
+  MOLDAU_TRY_ASSIGN(const topic_ends ends, await_writes(exact.name));
   if (!request.is_plain_name || !request.columns.empty()) return topics_.open(exact);
   if (!opened_.contains(exact.name)) {
     MOLDAU_TRY_ASSIGN(const auto table, tables_.open(exact.name));
     MOLDAU_TRY_ASSIGN(const table_state state, table->await_state(ends, statement_.stop));
-    if (state.warning) warnings_.push_back(*state.warning);
-    opened_[exact.name] =
-        state.copy ? make_copy_table(state.copy->shape.columns, state.copy->rows.take_snapshot()) : nullptr;
+    if (state.copy && state.warning) warnings_.push_back(*state.warning);
+    std::shared_ptr<const sql::table> opened;
+    if (state.copy) {
+      row_snapshot rows = state.copy->rows.take_snapshot();
+      if (const auto readable = rows.mark.check_keys({}); !readable)
+        return fail(errc::invalid_record, "in '" + exact.name + "', " + readable.error().message);
+      opened = make_copy_table(state.copy->shape.columns, std::move(rows));
+    }
+    opened_[exact.name] = std::move(opened);
   }
   return opened_[exact.name] ? opened_[exact.name] : topics_.open(exact);
 }

@@ -42,7 +42,7 @@ class served_catalog final : public sql::catalog {
 
  private:
   [[nodiscard]] result<std::shared_ptr<const sql::table>> open_table(const sql::table_request& request);
-  [[nodiscard]] result<views::positions> await_writes(const std::string& topic);
+  [[nodiscard]] result<topic_ends> await_writes(const std::string& topic);
   /// By object id.
   [[nodiscard]] result<std::map<std::int64_t, std::string>> list_relations();
   [[nodiscard]] result<std::shared_ptr<const sql::table>> open_relations();
@@ -58,7 +58,7 @@ class served_catalog final : public sql::catalog {
   /// Each mention of a table in a statement has the same snapshot. Null for a topic without a copy.
   std::map<std::string, std::shared_ptr<const sql::table>> opened_;
   std::map<std::string, std::string> exact_names_;
-  std::map<std::string, views::positions> awaited_;
+  std::map<std::string, topic_ends> awaited_;
   std::set<std::string> column_names_;
 };
 

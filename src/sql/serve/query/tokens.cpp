@@ -83,6 +83,17 @@ bool equals_folded(std::string_view a, std::string_view b) {
   return std::ranges::equal(a, b, {}, fold, fold);
 }
 
+bool has_unicode_space(std::string_view text) {
+  for (std::size_t at = 0; at < text.size(); ++at) {
+    if (static_cast<unsigned char>(text[at]) < 0xc2) continue;
+    const std::string_view next = text.substr(at, 3);
+    if (next.starts_with("\u00a0") || (next >= "\u2000" && next <= "\u200f") || next == "\u202f" || next == "\u205f" ||
+        next == "\u2060" || next == "\u3000" || next == "\ufeff")
+      return true;
+  }
+  return false;
+}
+
 bool token::is(std::string_view expected) const {
   return (kind == token_kind::word || kind == token_kind::symbol) && equals_folded(text, expected);
 }

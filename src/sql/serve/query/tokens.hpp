@@ -40,6 +40,9 @@ inline constexpr std::size_t parameters_max = 65'535;
 
 [[nodiscard]] bool equals_folded(std::string_view a, std::string_view b);
 
+/// DuckDB turns these into plain spaces before it parses, with a scanner that mistakes some strings for code.
+[[nodiscard]] bool has_unicode_space(std::string_view text);
+
 /// Replaces the content of `to`. It leaves out comments.
 void split_tokens(std::string_view text, std::vector<token>& to);
 

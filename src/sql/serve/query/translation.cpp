@@ -4,11 +4,15 @@
 
 #include <algorithm>
 
+#include "sql/serve/query/literals.hpp"
 #include "sql/serve/query/pg_catalog.hpp"
 #include "sql/serve/query/tokens.hpp"
 
 namespace moldau::serve {
 namespace {
+
+/// A long parameter may be used many times.
+constexpr std::size_t translated_bytes_max = std::size_t{16} << 20U;
 
 class translator {
  public:
@@ -18,6 +22,11 @@ class translator {
   }
 
   result<translated_query> run(bool is_postgres) {
+    if (tokens_.size() > 1 && tokens_[0].is("explain")) {
+      const bool runs = tokens_[1].is("analyze");
+      out_.explain = runs ? "EXPLAIN ANALYZE " : "EXPLAIN ";
+      tokens_.erase(tokens_.begin(), tokens_.begin() + (runs ? 2 : 1));
+    }
     MOLDAU_TRY(check_statement());
     // The engine's list would have the catalog's views too.
     if (tokens_.size() <= 3 && tokens_[0].is("show") && is_any(tokens_.back(), {"tables", "topics"})) {
@@ -29,6 +38,9 @@ class translator {
       if (is_postgres) note_described();
       if (near(0).kind == token_kind::parameter) {
         MOLDAU_TRY(fill_parameter());
+        if (out_.text.size() > translated_bytes_max)
+          return fail(errc::invalid_request,
+                      "with its parameters, the query has over 16 MiB; use a long one only once");
       } else if (is_postgres) {
         translate_postgres();
       }
@@ -51,6 +63,13 @@ class translator {
   [[nodiscard]] result<void> check_statement() const {
     if (tokens_.empty() || std::ranges::any_of(tokens_, [](const token& one) { return one.is(";"); }))
       return fail(errc::invalid_request, "send exactly one query");
+    const auto is_misread = [](const token& one) {
+      return one.kind != token_kind::string && one.kind != token_kind::quoted_name &&
+             one.kind != token_kind::other_string && has_unicode_space(one.text);
+    };
+    if (std::ranges::any_of(tokens_, is_misread))
+      return fail(errc::invalid_request,
+                  "the query has a special space, such as a no-break space; replace it by a plain one");
     if (is_any(tokens_[0],
                {"insert", "update", "delete", "merge", "create", "drop", "alter", "truncate", "copy", "grant"}))
       return fail(read_only_code,
@@ -59,6 +78,32 @@ class translator {
                              "unpivot"}))
       return fail(errc::invalid_request, "only queries can run here, such as SELECT, DESCRIBE and SHOW TABLES");
     return {};
+  }
+
+  /// The distance to the nearest of these words before the current token, outside of closed parentheses. 0 for none.
+  [[nodiscard]] std::ptrdiff_t find_before(std::initializer_list<std::string_view> words) const {
+    constexpr std::ptrdiff_t distance_max = 4096;
+    int depth = 0;
+    for (std::ptrdiff_t distance = -1; distance > -distance_max && !near(distance).text.empty(); --distance) {
+      if (depth == 0 && is_any(near(distance), words)) return distance;
+      depth = std::max(0, depth + (near(distance).is(")") ? 1 : 0) - (near(distance).is("(") ? 1 : 0));
+    }
+    return 0;
+  }
+
+  /// Whether the current token is a cast's type without digits.
+  [[nodiscard]] bool is_bare_type() const {
+    if (near(-1).is("::")) return !near(1).is("(");
+    return near(-1).is("as") && near(1).is(")") && is_any(near(find_before({"("}) - 1), {"cast", "try_cast"});
+  }
+
+  /// For `public.name`, which may also be a field of a column.
+  [[nodiscard]] bool names_schema() const {
+    if (is_any(near(3), {".", "("}) ||
+        is_any(near(-1), {"from", "join", "table", "describe", "summarize", "pivot", "unpivot", "::"}))
+      return true;
+    return is_any(near(-1), {",", "("}) &&
+           is_any(near(find_before({"select", "from", "join", "where", "by", "having"})), {"from", "join"});
   }
 
   /// Replaces `count` tokens, from the current one on.
@@ -72,12 +117,26 @@ class translator {
     const std::size_t number = near(0).parameter_number();
     if (number == 0 || number > arguments_.size())
       return fail(errc::invalid_request, fmt::format("the parameter {} has no value", near(0).text));
-    const std::string& argument = arguments_[number - 1];
+    std::string argument = arguments_[number - 1];
     // Drivers add these casts. In DuckDB, they would round the value.
     const bool is_bare_cast = near(1).is("::") && !near(3).is("(") && !near(3).is("[");
+    const bool is_in_cast = near(-2).is("cast") && near(-1).is("(") && near(1).is("as") && near(3).is(")");
+    const bool wants_decimal = (is_bare_cast || is_in_cast) && is_any(near(2), {"numeric", "decimal"});
+    const bool is_operand = is_any(near(-1), {"+", "-", "*", "/", "%"}) || is_any(near(1), {"+", "-", "*", "/", "%"});
+    if (const std::string_view digits = find_untyped_number(argument);
+        !digits.empty() && (wants_decimal || (is_operand && !near(1).is("::")))) {
+      const bool is_whole = !wants_decimal && !is_untyped_fraction(argument) && digits.size() <= 18;
+      // A date takes only an INTEGER.
+      const result_kind whole = digits.size() <= 9 ? result_kind::int32 : result_kind::int64;
+      MOLDAU_TRY_ASSIGN(argument, make_literal(is_whole ? whole : result_kind::decimal, digits));
+    }
     if (is_bare_cast && near(2).is("float")) {
       replace(3, fmt::format(" {}::DOUBLE ", argument.empty() ? near(0).text : argument));
-    } else if (is_bare_cast && is_any(near(2), {"numeric", "decimal"}) && argument.contains(" AS DECIMAL(")) {
+    } else if (wants_decimal && argument.starts_with("CAST(") && argument.contains(" AS DECIMAL(")) {
+      if (is_in_cast) {
+        out_.text.append(copied_, near(-2).text.data());
+        copied_ = near(-1).text.data();
+      }
       replace(3, " " + argument + " ");
     } else if (!argument.empty()) {
       replace(1, " " + argument + " ");
@@ -88,7 +147,7 @@ class translator {
       out_.lists.insert(number);
       out_.text.append(copied_, near(-2).text.data());
       copied_ = near(-1).text.data();
-    } else if (is_any(near(-1), {"+", "-", "*", "/", "%"}) || is_any(near(1), {"+", "-", "*", "/", "%"})) {
+    } else if (is_operand) {
       out_.operands.insert(number);
     }
     return {};
@@ -132,8 +191,11 @@ class translator {
       if (at_ + count <= tokens_.size()) replace(count, "");
     } else if (name == "moldau" && near(1).is(".") && near(2).content() == "public" && near(3).is(".")) {
       replace(4, "");
-    } else if ((name == "pg_catalog" || name == "public") && near(1).is(".") && !near(-1).is(".")) {
+    } else if (near(1).is(".") && !near(-1).is(".") && (name == "pg_catalog" || (name == "public" && names_schema()))) {
       replace(2, "");
+    } else if (is_any(one, {"float", "numeric", "decimal"}) && is_bare_type()) {
+      // In DuckDB, these have 32 bits, or three decimals.
+      replace(1, one.is("float") ? "DOUBLE" : "DECIMAL(38,10)");
     } else if (name == "information_schema" && near(1).is(".")) {
       out_.needs_catalog = out_.reads_catalog = true;
       replace(1, information_schema_name);

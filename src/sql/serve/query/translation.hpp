@@ -10,6 +10,8 @@ namespace moldau::serve {
 
 struct translated_query {
   std::string text;
+  /// "EXPLAIN " or empty. It belongs before the text.
+  std::string explain = {};
   /// Whether it needs the definitions of pg_catalog.hpp, and whether it reads their tables.
   bool needs_catalog = false;
   bool reads_catalog = false;

@@ -6,6 +6,7 @@
 
 #include "core/values/json.hpp"
 #include "sql/serve/copy/subscription.hpp"
+#include "sql/serve/query/copy_table.hpp"
 #include "sql/serve/tests/sample_view.hpp"
 
 namespace moldau::serve {
@@ -24,6 +25,25 @@ rows_by_key read_snapshot(const table_shape& shape, const row_snapshot& from) {
   }
   EXPECT_EQ(out.size(), from.row_count);
   return out;
+}
+
+/// The same for the view `totals`, by the engine's way. The scan names a column twice.
+rows_by_key scan_snapshot(const table_shape& shape, const row_snapshot& from) {
+  const auto scan = make_copy_table(shape.columns, from)->scan({0, 1, 2, 0}, {}).value();
+  const auto reader = scan->add_reader();
+  rows_by_key out;
+  while (true) {
+    const auto columns = dynamic_cast<sql::stored_row_reader&>(*reader).read_columns(row_store::segment_rows_max);
+    if (columns[2].cells.empty()) return out;
+    EXPECT_EQ(columns[0].packed, columns[3].packed);
+    for (std::size_t row = 0; row < columns[2].cells.size(); ++row) {
+      std::string cells;
+      for (const sql::stored_column& one : columns.first(3))
+        sql::append_cell(cells, one.packed.empty() ? one.cells[row] : one.packed.substr(row * 8, 8));
+      const auto id = sql::read_fixed_cell<std::int64_t>(columns[0].packed.substr(row * 8));
+      append_json_row(out[sample::key_of(id)], shape.fields, cells);
+    }
+  }
 }
 
 std::optional<std::string> look_up_row(const table_copy& in, std::string_view part) {
@@ -182,13 +202,16 @@ TEST(ServedCopy, AnswersAndSubscribersEqualWholeCommitsThroughKillsAndBreaks) {
         running_queries.push_back(server.copy->rows.take_snapshot());
         const auto id = static_cast<std::int64_t>(random() % 30);
         const rows_by_key& rows = log.commits.at(end_in(server.copy->rows.mark().id));
+        EXPECT_TRUE(scan_snapshot(server.copy->shape, running_queries.back()) == rows);
         const auto row = rows.find(sample::key_of(id));
         EXPECT_EQ(look_up_row(*server.copy, std::to_string(id)),
                   row == rows.end() ? std::nullopt : std::optional(row->second));
       }
     }
-    for (const row_snapshot& one : running_queries)
+    for (const row_snapshot& one : running_queries) {
       EXPECT_TRUE(read_snapshot(servers[0].copy->shape, one) == log.commits.at(end_in(one.mark.id)));
+      EXPECT_TRUE(scan_snapshot(servers[0].copy->shape, one) == log.commits.at(end_in(one.mark.id)));
+    }
     EXPECT_EQ(blocks.disk_bytes() > 0, seed % 2 == 0);
     for (server_process& one : servers) {
       while (one.next < log.records.size()) one.fetch(log, random);
@@ -248,6 +271,42 @@ TEST_F(ServedView, FindsAKeyThatTheViewSpellsInItsOwnTimeZone) {
   ASSERT_TRUE((sample::record{2, key, std::nullopt, header}.add_to(*builder)));
   ASSERT_TRUE(builder->reach(partition_id(0), offset(4), offset(4)));
   EXPECT_EQ(look_up_row(*copy, "2026-01-01T00:00:00Z"), std::nullopt);
+}
+
+TEST_F(ServedView, WithoutAKeySendsItsLastRowsInOrderAndThenEveryRow) {
+  constexpr std::string_view header = R"({"name":"v","value":{"n":"int64","note":"string"}})";
+  open(header);
+  std::int64_t end = 0;
+  const auto commit = [&](int rows, std::size_t note_bytes) {
+    for (; rows > 0; --rows, ++end) {
+      const std::string row = fmt::format(R"({{"n":{},"note":"{}"}})", end, std::string(note_bytes, 'x'));
+      ASSERT_TRUE((sample::record{end, "", row, header}.add_to(*builder)));
+    }
+    ASSERT_TRUE(builder->reach(partition_id(0), offset(end), offset(end)));
+  };
+  // Expects consecutive rows from `first` up to the end, and returns the text.
+  const auto read = [&](subscription& from, std::int64_t first) {
+    std::string text;
+    for (shared_bytes next; !(next = from.next(copy).value()).empty();) text += as_text(next);
+    for (std::size_t at = 0; (at = text.find(R"({"key":)", at)) != std::string::npos; ++at, ++first) {
+      const std::string wanted = fmt::format(R"({{"key":{{"_offset":{0}}},"value":{{"n":{0},)", first);
+      EXPECT_EQ(text.substr(at, wanted.size()), wanted);
+      if (HasFailure()) break;
+    }
+    EXPECT_EQ(first, end);
+    return text;
+  };
+  commit(5, 0);
+  ASSERT_TRUE(builder->finish_loading());
+  subscription early({}, "");
+  EXPECT_FALSE(read(early, 0).contains("truncated"));
+  for (int round = 0; round < 5; ++round) {
+    commit(700, round == 0 ? 10'000 : 300);
+    EXPECT_FALSE(read(early, end - 700).contains("snapshot"));
+  }
+  subscription late({}, "");
+  EXPECT_TRUE(read(late, end - 1000).contains(R"("truncated":true)"));
+  EXPECT_FALSE(subscription({{"1"}}, "").next(copy));
 }
 
 TEST_F(ServedView, LoadsOverRowsOfEarlierColumnsAndStopsBeforeLaterOnes) {
