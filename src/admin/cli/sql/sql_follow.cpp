@@ -34,7 +34,7 @@ class follow_output final : public views::destination {
       } else if (is_loaded_) {
         add_line(change.key, change.value.value_or("null"));
       } else {
-        hold(std::move(change));
+        hold_change(std::move(change));
       }
     }
     return {};
@@ -87,7 +87,7 @@ class follow_output final : public views::destination {
     lines_.append("{\"key\":").append(key).append(",\"value\":").append(value).append("}\n");
   }
 
-  void hold(views::result_change change) {
+  void hold_change(views::result_change change) {
     if (const auto before = held_.extract(change.key)) held_bytes_ -= before.key().size() + before.mapped().size();
     if (!change.value) return;
     held_bytes_ += change.key.size() + change.value->size();
