@@ -53,7 +53,7 @@ result<json> read_topic_settings(client::admin& admin, const std::string& topic)
 }
 
 /// A change has its own connections: they log in anew, and wait longer than those of samples.
-result<json> run_change(const action& one, const workspace& of, const parameters& given) {
+result<json> run_change(const action& one, workspace& of, const parameters& given) {
   options settings = of.settings();
   client::client_options& client = settings.consumer.client;
   client.api_timeout_ms = std::max(client.api_timeout_ms, cluster_change_timeout_ms);

@@ -307,8 +307,8 @@ json page_json(const scan_result& page, const record_cursor& start, const topic_
 
 }  // namespace
 
-record_browser::record_browser(const options& chosen, client::admin& admin, std::function<std::int64_t()> now_ms)
-    : options_(chosen), admin_(admin), now_ms_(std::move(now_ms)) {}
+record_browser::record_browser(options chosen, client::admin& admin, std::function<std::int64_t()> now_ms)
+    : options_(std::move(chosen)), admin_(admin), now_ms_(std::move(now_ms)) {}
 
 result<json> record_browser::list(const parameters& given) const {
   MOLDAU_TRY_ASSIGN(const std::int64_t limit, given.number("limit", 1, page_records_max, 50));

@@ -14,8 +14,8 @@ namespace moldau::console {
 /// no group and creates no topic.
 class record_browser {
  public:
-  /// `chosen` and `admin` must outlive it. `now_ms` is a monotonic clock.
-  record_browser(const options& chosen, client::admin& admin, std::function<std::int64_t()> now_ms);
+  /// `admin` must outlive it. `now_ms` is a monotonic clock.
+  record_browser(options chosen, client::admin& admin, std::function<std::int64_t()> now_ms);
 
   [[nodiscard]] result<json> list(const parameters& given) const;
   [[nodiscard]] result<json> show(const parameters& given) const;
@@ -26,7 +26,7 @@ class record_browser {
                                       const std::function<void(partition_id, const record_view&)>& use) const;
 
  private:
-  const options& options_;
+  options options_;
   client::admin& admin_;
   std::function<std::int64_t()> now_ms_;
 };

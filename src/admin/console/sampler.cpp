@@ -1,6 +1,7 @@
 #include "admin/console/sampler.hpp"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <chrono>
@@ -12,6 +13,7 @@
 #include "admin/operations/health.hpp"
 #include "admin/operations/quorum.hpp"
 #include "admin/operations/rebalances.hpp"
+#include "core/rt/transport.hpp"
 #include "moldau/client/admin.hpp"
 #include "sql/query/view_status.hpp"
 
@@ -188,8 +190,18 @@ cluster_sampler::cluster_sampler(const options& chosen, std::function<std::int64
       now_ms_(std::move(now_ms)),
       admin_(std::move(brokers)),
       controller_admin_(std::move(controller)),
-      views_(chosen.consumer),
       gaps_(chosen.consumer) {}
+
+options add_bootstrap_servers(options to, const cluster_sample& from) {
+  std::vector<std::string>& servers = to.consumer.client.bootstrap_servers;
+  for (const auto& [id, node] : from.nodes) {
+    if (!node.address || node.address->is_fenced) continue;
+    std::string server = rt::endpoint{.host = node.address->host, .port = node.address->port}.to_string();
+    if (!std::ranges::contains(servers, server)) servers.push_back(std::move(server));
+  }
+  to.queries.client["bootstrap.servers"] = fmt::format("{}", fmt::join(servers, ","));
+  return to;
+}
 
 result<cluster_sampler> cluster_sampler::make(const options& chosen, std::function<std::int64_t()> now_ms) {
   MOLDAU_TRY_ASSIGN(client::admin brokers, client::admin::make(chosen.consumer.client));
@@ -209,6 +221,12 @@ result<cluster_sample> cluster_sampler::take(const cluster_sample& before) {
                     admin_.describe_cluster({.authorized_operations = options_.login.is_used()}).get());
   out.allowed = cluster.authorized_operations;
   add_brokers(out, cluster);
+  if (before.nodes.empty()) {
+    // These connect only when they first have something to read.
+    const client::consumer_options reading = add_bootstrap_servers(options_, out).consumer;
+    views_.connect(reading);
+    gaps_ = operations::gap_finder(reading);
+  }
   std::vector<broker_id> running;
   for (const client::cluster_node& node : cluster.nodes) {
     if (!node.is_fenced) running.push_back(node.id);

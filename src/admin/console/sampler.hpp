@@ -14,6 +14,9 @@
 
 namespace moldau::console {
 
+/// Adds the sample's brokers to the bootstrap servers, so that new clients connect while a configured one is down.
+[[nodiscard]] options add_bootstrap_servers(options to, const cluster_sample& from);
+
 /// Takes samples of a cluster, and changes nothing in it.
 class cluster_sampler {
  public:

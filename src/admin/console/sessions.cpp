@@ -74,6 +74,10 @@ std::string sessions::key_of(const std::string& id) {
 
 options sessions::options_for(const std::shared_ptr<session>& of) const {
   options out = options_;
+  for (const auto& [key, other] : all_) {
+    const auto sample = other->active != nullptr ? other->active->cluster().current() : nullptr;
+    if (sample != nullptr) out = add_bootstrap_servers(std::move(out), *sample);
+  }
   client::security_options& security = out.consumer.client.security;
   std::erase_if(security.properties, [](const auto& one) { return one.first.starts_with("sasl."); });
   security.mechanism = of->mechanism;

@@ -26,8 +26,9 @@ view_sample sample_stored_view(const views::stored_view& stored) {
 
 }  // namespace
 
-view_sampler::view_sampler(const client::consumer_options& consumer)
-    : reads_(std::make_unique<sql::read_context>(sql::read_options{.consumer = consumer}, stop_.get_token())) {}
+void view_sampler::connect(const client::consumer_options& consumer) {
+  reads_ = std::make_unique<sql::read_context>(sql::read_options{.consumer = consumer}, stop_.get_token());
+}
 
 void view_sampler::add_views(client::admin& admin, cluster_sample& out, const cluster_sample& before) {
   std::erase_if(denied_until_ms_, [&](const auto& one) { return one.second <= out.taken_ms; });

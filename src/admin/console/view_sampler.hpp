@@ -15,7 +15,8 @@ namespace moldau::console {
 /// Reads the inputs and the progress of materialized views from their state topics.
 class view_sampler {
  public:
-  explicit view_sampler(const client::consumer_options& consumer);
+  /// Call it before `add_views`.
+  void connect(const client::consumer_options& consumer);
 
   /// Blocks. `out` must have its topics and their offsets. A failure becomes a warning.
   void add_views(client::admin& admin, cluster_sample& out, const cluster_sample& before);

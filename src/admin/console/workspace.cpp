@@ -25,13 +25,13 @@ workspace::workspace(rt::world& home, std::unique_ptr<const options> settings, s
                      cluster_sampler sampler, client::admin admin)
     : home_(home),
       settings_(std::move(settings)),
+      current_settings_(std::make_shared<const options>(*settings_)),
       user_(std::move(user)),
       sampler_(std::move(sampler)),
       admin_(std::move(admin)),
-      records_(*settings_, admin_, monotonic_ms(home)),
       cluster_(
-          home, settings_->interval_ms, [this](const cluster_sample& before) { return sampler_.take(before); },
-          [this] { record_lag(); }) {}
+          home, settings_->interval_ms, [this](const cluster_sample& before) { return take_sample(before); },
+          [this] { use_sample(); }) {}
 
 rt::task<void> workspace::run(std::shared_ptr<workspace> self) {
   co_await self->cluster_.run();
@@ -43,8 +43,20 @@ void workspace::stop() {
   static_cast<void>(admin_.close());
 }
 
-void workspace::record_lag() {
+record_browser workspace::records() {
+  return {settings(), admin_, monotonic_ms(home_)};
+}
+
+result<cluster_sample> workspace::take_sample(const cluster_sample& before) {
+  auto out = sampler_.take(before);
+  // This client must learn of the other brokers while the bootstrap server is up.
+  if (out && before.nodes.empty()) static_cast<void>(admin_.list_topics().get());
+  return out;
+}
+
+void workspace::use_sample() {
   if (const auto sample = cluster_.current()) {
+    current_settings_ = std::make_shared<const options>(add_bootstrap_servers(*settings_, *sample));
     history_.add(*sample, cluster_.sampled_ms().value_or(0));
   } else {
     history_.add_gap(home_.wall_ms());

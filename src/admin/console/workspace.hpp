@@ -1,5 +1,6 @@
 #pragma once
 
+#include <atomic>
 #include <memory>
 #include <string>
 
@@ -26,25 +27,28 @@ class workspace {
   void stop();
   void refresh() { cluster_.refresh(); }
 
-  [[nodiscard]] const options& settings() const { return *settings_; }
+  /// For new clients. The bootstrap servers include the brokers of the last good sample.
+  [[nodiscard]] options settings() const { return *current_settings_.load(); }
   /// The cluster's user who has logged in; empty if the console uses its own credentials.
   [[nodiscard]] const std::string& user() const { return user_; }
   /// Serves requests, so that they don't wait behind a sample.
   [[nodiscard]] client::admin& admin() { return admin_; }
-  [[nodiscard]] const record_browser& records() const { return records_; }
+  [[nodiscard]] record_browser records();
   [[nodiscard]] const sampled_source<cluster_sample>& cluster() const { return cluster_; }
   [[nodiscard]] const lag_history& history() const { return history_; }
 
  private:
-  void record_lag();
+  /// Runs on a worker.
+  [[nodiscard]] result<cluster_sample> take_sample(const cluster_sample& before);
+  void use_sample();
 
   rt::world& home_;
   /// `sampler_` refers to it from before this object exists.
   const std::unique_ptr<const options> settings_;
+  std::atomic<std::shared_ptr<const options>> current_settings_;
   const std::string user_;
   cluster_sampler sampler_;
   client::admin admin_;
-  record_browser records_;
   sampled_source<cluster_sample> cluster_;
   lag_history history_;
 };

@@ -542,7 +542,8 @@ class ThreeNodes(ClusterTest):
         self.start_all(nodes)
         self.create_topic(nodes[0], "copied", "-p", 1, "-r", 3)
         self.create_topic(nodes[0], "single", "-p", 3, "-r", 1)
-        console = Console(self.addCleanup, ",".join(node.bootstrap for node in nodes), "--timeout", 2000)
+        # The console is told only of the node that dies.
+        console = Console(self.addCleanup, nodes[2].bootstrap, "--timeout", 2000)
         console.until("nodes", lambda it: it["partitions"] == 4 and not it["problems"] and len(it["nodes"]) == 3)
 
         nodes[2].kill()
@@ -554,6 +555,9 @@ class ThreeNodes(ClusterTest):
                       name="single")
         self.until("a page names the partition that it leaves out",
                    lambda: len(console.ask("POST", "/api/records", {"topic": "single"})[1].get("warnings", [])) == 1)
+        console.post("record/produce", topic="copied", value="x")
+        self.assertEqual(values(console.post("records", topic="copied")["records"]), ["x"])
+        self.assertEqual(console.post("sql", id="count", query="SELECT count(*) FROM copied")["rows"], [["1"]])
 
         for node in nodes[:2]:
             node.process.send_signal(signal.SIGSTOP)
