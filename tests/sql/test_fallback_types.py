@@ -532,6 +532,17 @@ class FallbackTypes(SqlTest):
         (self.folder / "years.csv").write_text("name,2024\nAnna,1\nBob,3\n")
         self.assertIn("header = true", self.refusal("FROM 'years.csv'"))
 
+    def test_the_numbered_header_of_pandas_is_no_row(self):
+        (self.folder / "series.csv").write_text(",0\na,1\nb,2\n")
+        self.assertIn("header = true", self.refusal("FROM 'series.csv'"))
+        self.assertEqual(self.rows("FROM read_csv('series.csv', header = true)"), [("a", 1), ("b", 2)])
+
+    def test_versions_in_a_csv_file_stay_as_they_are(self):
+        (self.folder / "versions.csv").write_text("Version,app_version,conversion\n3.1,1.9,0.5\n3.10,1.10,0.25\n")
+        self.assertEqual(
+            self.rows("FROM 'versions.csv'"), [("3.1", "1.9", Decimal("0.5")), ("3.10", "1.10", Decimal("0.25"))]
+        )
+
     def test_the_remedies_for_a_footer_and_for_an_unclear_point_work(self):
         def apply_remedies(content):
             (self.folder / "unclear.csv").write_text(content)

@@ -3,12 +3,16 @@
 #include <algorithm>
 #include <charconv>
 #include <cmath>
+#include <optional>
+#include <ranges>
 #include <set>
 
 namespace moldau::connectors {
 namespace {
 
 constexpr std::size_t number_bytes_max = 80;
+/// A spreadsheet adds up exact numbers and saves rounded ones, so its total may be off by this share.
+constexpr double rounding_error_max = 1e-3;
 
 /// The number with a point and without separators of thousands, if `text` is one with that decimal separator.
 std::optional<std::string> plain_number(std::string_view text, char decimal_separator) {
@@ -56,14 +60,15 @@ bool has_digit(std::string_view text) {
 
 /// It is 0 for a cell without a number.
 double read_number(std::string_view text, const csv_column& column, char delimiter) {
-  const std::string plain = rewrite_number(text, column, delimiter).value_or(std::string(text));
+  std::string plain(text);
+  rewrite_number(plain, column, delimiter);
   double out = 0;
   const char* const end = plain.data() + plain.size();
   return has_digit(plain) && std::from_chars(plain.data(), end, out).ptr == end ? out : 0;
 }
 
-bool is_same_amount(double left, double right) {
-  return std::abs(left - right) <= std::abs(right) * 1e-12;
+bool is_same_amount(double left, double right, double tolerance = 1e-12) {
+  return std::abs(left - right) <= std::abs(right) * tolerance;
 }
 
 /// Excel labels the sum of a group "East Total". A product may have such a name too.
@@ -78,10 +83,9 @@ bool has_totals_label(const csv_cells& row) {
   if (label == row.cells.end()) return false;
   const std::string_view word = connect::detail::trim(std::string_view(label->text).substr(0, label->text.rfind(':')));
   const auto is_word = [&](std::string_view one) { return connect::detail::equals_without_case(word, one); };
-  const std::span rest(label + 1, row.cells.end());
-  return (std::ranges::any_of(words, is_word) || is_subtotal_label(*label)) &&
-         std::ranges::any_of(rest, has_digit, &csv_cell::text) &&
-         std::ranges::all_of(rest, [](const csv_cell& cell) { return has_digit(cell.text) || !cell.is_filled(); });
+  auto rest = std::span(label + 1, row.cells.end()) | std::views::filter(&csv_cell::is_filled);
+  return (std::ranges::any_of(words, is_word) || is_subtotal_label(*label)) && !rest.empty() &&
+         std::ranges::all_of(rest, has_digit, &csv_cell::text);
 }
 
 /// A spreadsheet's AutoSum writes no label.
@@ -136,7 +140,7 @@ void add_up_columns(std::span<csv_column> columns, std::span<const csv_cells> ro
     }
     if (terms < 2 || sum == 0) continue;
     columns[i].is_total_exact = is_same_amount(claimed, sum);
-    if (has_more_rows || columns[i].is_total_exact) columns[i].least_total = std::abs(sum);
+    if (has_more_rows || is_same_amount(claimed, sum, rounding_error_max)) columns[i].least_total = std::abs(sum);
   }
 }
 
@@ -153,20 +157,22 @@ bool contradicts_columns(const csv_cells& row, std::span<const csv_column> colum
 
 std::vector<csv_column> describe_columns(std::span<const csv_cells> rows, std::size_t width, char delimiter,
                                          bool has_more_rows) {
-  std::vector<csv_column> out;
-  out.reserve(width);
-  for (std::size_t i = 0; i < width; ++i) out.push_back(describe_column(rows, i, delimiter));
-  share_decimal_separator(out, rows);
+  const auto first_rows = rows.first(std::min(rows.size(), csv_sampled_rows_max));
+  std::vector<csv_column> out(width);
+  for (std::size_t i = 0; i < width; ++i) out[i] = describe_column(first_rows, i, delimiter);
+  share_decimal_separator(out, first_rows);
   add_up_columns(out, rows, delimiter, has_more_rows);
   return out;
 }
 
-std::optional<std::string> rewrite_number(std::string_view text, const csv_column& column, char delimiter) {
+bool rewrite_number(std::string& text, const csv_column& column, char delimiter) {
   char separator = column.decimal_separator;
   const char* const plain_letters = separator == ',' ? "0123456789-" : "0123456789.-";
-  if (column.has_text || text.find_first_not_of(plain_letters) == std::string_view::npos) return std::nullopt;
+  if (column.has_text || text.find_first_not_of(plain_letters) == std::string::npos) return false;
   if (separator == 0) separator = separator_of(text, delimiter).value_or('\0');
-  return separator == 0 ? std::nullopt : plain_number(text, separator);
+  const auto plain = separator == 0 ? std::nullopt : plain_number(text, separator);
+  if (plain) text = *plain;
+  return plain.has_value();
 }
 
 bool has_unclear_point(std::string_view text, const csv_column& column, char delimiter) {
@@ -177,20 +183,22 @@ bool has_unclear_point(std::string_view text, const csv_column& column, char del
 holds_totals check_for_totals(const csv_cells& row, std::span<const csv_column> columns, char delimiter, bool is_last) {
   if (!has_form_of_totals(row)) return holds_totals::no;
   const bool has_label = has_totals_label(row);
-  if (std::ranges::any_of(row.cells, is_subtotal_label))
-    return contradicts_columns(row, columns) ? holds_totals::maybe : holds_totals::no;
-  if (has_label && contradicts_columns(row, columns)) return holds_totals::certainly;
+  const bool is_subtotal = std::ranges::any_of(row.cells, is_subtotal_label);
+  if (has_label && contradicts_columns(row, columns))
+    return is_subtotal ? holds_totals::maybe : holds_totals::certainly;
   // A company or a metric may have such a name. Spreadsheets write it with a capital.
-  if (has_label && row.excerpt.find_first_of("TGS") > row.excerpt.find_first_of("tgs")) return holds_totals::no;
+  if (is_subtotal || (has_label && row.excerpt.find_first_of("TGS") > row.excerpt.find_first_of("tgs")))
+    return holds_totals::no;
   bool has_large_number = false;
   bool has_small_number = false;
   for (std::size_t i = 0; i < columns.size(); ++i) {
     const double number = std::abs(read_number(text_at(row, i), columns[i], delimiter));
-    if (number == 0 || columns[i].least_total == 0) continue;
-    const bool is_sum = is_same_amount(number, columns[i].least_total);
-    // A short number can be the sum by chance.
-    if (is_sum && columns[i].is_total_exact && text_at(row, i).size() >= 4) return holds_totals::certainly;
-    (is_sum || number > columns[i].least_total ? has_large_number : has_small_number) = true;
+    // Without a label, a short number is often the sum by chance.
+    const std::size_t digits = has_label ? number_bytes_max : text_at(row, i).size();
+    const double sum = columns[i].least_total;
+    if (number == 0 || sum == 0 || digits < 3) continue;
+    if (columns[i].is_total_exact && is_same_amount(number, sum) && digits > 3) return holds_totals::certainly;
+    (number >= sum * (1 - rounding_error_max) ? has_large_number : has_small_number) = true;
   }
   const bool is_large = has_large_number && !has_small_number;
   return (has_label ? is_last || is_large : is_last && is_large) ? holds_totals::maybe : holds_totals::no;

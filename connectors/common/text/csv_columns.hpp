@@ -2,7 +2,6 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -24,13 +23,15 @@ struct csv_column {
   bool is_total_exact = false;
 };
 
-/// `rows` are the first rows of data, and `has_more_rows` says that the file may go on after them.
+/// The number of rows that decide the layout and the forms of numbers.
+inline constexpr std::size_t csv_sampled_rows_max = 200;
+
+/// `rows` are the rows of data. `has_more_rows` says that the file may go on after them.
 [[nodiscard]] std::vector<csv_column> describe_columns(std::span<const csv_cells> rows, std::size_t width,
                                                        char delimiter, bool has_more_rows);
 
-/// Turns a number such as `1.300,00` into `1300.00`. Returns nothing for text, and for a number with two readings.
-[[nodiscard]] std::optional<std::string> rewrite_number(std::string_view text, const csv_column& column,
-                                                        char delimiter);
+/// Turns a number such as `1.300,00` into `1300.00`. Returns false for text, and for a number with two readings.
+bool rewrite_number(std::string& text, const csv_column& column, char delimiter);
 
 /// Whether `text` is a number such as `1.300`, in a file with semicolons that doesn't show what the point means.
 [[nodiscard]] bool has_unclear_point(std::string_view text, const csv_column& column, char delimiter);

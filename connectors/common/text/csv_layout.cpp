@@ -1,6 +1,7 @@
 #include "common/text/csv_layout.hpp"
 
 #include <algorithm>
+#include <ranges>
 #include <set>
 #include <span>
 #include <tuple>
@@ -11,7 +12,8 @@
 namespace moldau::connectors {
 namespace {
 
-constexpr std::size_t sampled_rows_max = 200;
+constexpr std::size_t summed_rows_max = 10'000;
+constexpr std::size_t head_bytes_min = std::size_t{1} << 20U;
 constexpr std::size_t columns_max = 20'000;
 
 struct sampled_row {
@@ -37,7 +39,6 @@ struct delimiter_trial {
   char delimiter = ',';
   /// Without blank rows and the title.
   std::vector<sampled_row> rows;
-  bool has_more_rows = false;
   std::size_t title_lines = 0;
   /// The rows of data that are as wide as the first row, up to the first that isn't.
   std::size_t fitting_rows = 0;
@@ -86,10 +87,10 @@ std::size_t count_periods(const csv_cells& row, const csv_cells& below) {
   return others_lead > 0 ? periods : 0;
 }
 
-std::vector<sampled_row> sample_rows(file_start from, char delimiter) {
+std::vector<sampled_row> sample_rows(file_start from, char delimiter, std::size_t rows_max) {
   std::vector<sampled_row> out;
   bool follows_blank_row = false;
-  while (out.size() < sampled_rows_max) {
+  while (out.size() < rows_max) {
     auto row = split_csv_row(from.options, delimiter, from.lines, from.head, from.offset, from.rest);
     if (!row) break;
     from.offset += row->size_bytes;
@@ -182,8 +183,7 @@ void remove_title(delimiter_trial& trial) {
 
 delimiter_trial try_delimiter(const file_start& from, char delimiter) {
   const bool has_header = from.options.has_header.value_or(true);
-  delimiter_trial trial{.delimiter = delimiter, .rows = sample_rows(from, delimiter)};
-  trial.has_more_rows = trial.rows.size() == sampled_rows_max;
+  delimiter_trial trial{.delimiter = delimiter, .rows = sample_rows(from, delimiter, csv_sampled_rows_max)};
   if (has_header && !from.options.skipped_lines && !remove_comments(trial) && !remove_certain_title(trial) &&
       !remove_pairs(trial)) {
     remove_title(trial);
@@ -234,7 +234,7 @@ result<std::vector<std::string>> names_in_header(std::span<const sampled_row> ro
 }
 
 bool has_space_after_delimiters(const sampled_row& one) {
-  const auto cells = std::span(one.row.cells).subspan(1);
+  const auto cells = one.row.cells | std::views::drop(1);
   const auto has_space = [](const csv_cell& cell) { return !cell.is_quoted && cell.text.starts_with(' '); };
   return std::ranges::any_of(cells, has_space) && std::ranges::all_of(cells, [&](const csv_cell& cell) {
            return cell.is_quoted || cell.text.empty() || has_space(cell);
@@ -244,7 +244,8 @@ bool has_space_after_delimiters(const sampled_row& one) {
 /// Instruments write units below the header, and database tools write dashes. `rows` begins with the row in question.
 bool is_units_row(std::span<const sampled_row> rows) {
   const auto is_missing = [](const csv_cell& cell) {
-    static constexpr std::string_view words[] = {"", "-", "?", "na", "n/a", "#n/a", "nan", "null", "none", "\\N"};
+    static constexpr std::string_view words[] = {"",    "-",    "?",    "na",  "n/a", "#n/a",
+                                                 "nan", "null", "none", "\\N", "err", "error"};
     return std::ranges::any_of(
         words, [&](std::string_view word) { return connect::detail::equals_without_case(cell.trimmed(), word); });
   };
@@ -271,9 +272,10 @@ bool is_units_row(std::span<const sampled_row> rows) {
   return has_unit && rows[0].row.problem.empty();
 }
 
-result<csv_layout> layout_of(const delimiter_trial& trial, const csv_options& options, std::size_t offset) {
+result<csv_layout> layout_of(const delimiter_trial& trial, file_start from) {
+  const csv_options& options = from.options;
   const sampled_row& first = trial.rows.front();
-  csv_layout out{.delimiter = trial.delimiter, .data_offset = offset, .title_lines = trial.title_lines};
+  csv_layout out{.delimiter = trial.delimiter, .data_offset = from.offset, .title_lines = trial.title_lines};
   if (!first.row.problem.empty()) return connect::fatal(first.name() + " " + first.row.problem);
   if (first.width() > columns_max) {
     return connect::fatal(first.name() + " has more than " + std::to_string(columns_max) + " columns");
@@ -303,31 +305,21 @@ result<csv_layout> layout_of(const delimiter_trial& trial, const csv_options& op
       return connect::fatal(first.name() + " names two columns \"" + name + "\". Set csv.columns");
     }
   }
-  std::span<const sampled_row> rows = trial.rows;
+  const auto rows = std::span(trial.rows).subspan(out.header.empty() ? 0 : 1);
   const auto is_aligned = [](const csv_cell& cell) { return !cell.is_quoted && cell.text.ends_with("  "); };
   out.trims = options.trims.value_or(has_space_after_delimiters(first) ||
-                                     (rows.size() > 1 && has_space_after_delimiters(rows[1])) ||
+                                     2 * std::ranges::count_if(rows, has_space_after_delimiters) > std::ssize(rows) ||
                                      (!out.header.empty() && std::ranges::any_of(first.row.cells, is_aligned)));
-  if (!out.header.empty()) rows = rows.subspan(1);
   if (!options.has_header && is_units_row(rows)) {
     out.units_line = rows.front().line_number;
     out.data_offset = rows.front().end_offset;
-    rows = rows.subspan(1);
   }
-  std::vector<csv_cells> data(rows.size());
-  std::ranges::transform(rows, data.begin(), &sampled_row::row);
-  out.columns = describe_columns(data, out.names.size(), out.delimiter, trial.has_more_rows);
+  from.offset = out.data_offset;
+  std::vector<csv_cells> data;
+  for (sampled_row& one : sample_rows(from, out.delimiter, summed_rows_max)) data.push_back(std::move(one.row));
+  const bool has_more_rows = data.size() == summed_rows_max || from.head.size() >= head_bytes_min;
+  out.columns = describe_columns(data, out.names.size(), out.delimiter, has_more_rows);
   return out;
-}
-
-result<void> refuse_other_formats(line_splitter& lines, std::string_view head) {
-  if (head.starts_with("PK\x03\x04") || head.starts_with("\xd0\xcf\x11\xe0")) {
-    return connect::fatal("this is a workbook or a ZIP archive, not CSV. Save the sheet as CSV");
-  }
-  if (lines.unit_bytes() == 1 && head.substr(0, 8).contains('\0')) {
-    return connect::fatal("this isn't text in the configured encoding. If it is UTF-16, set encoding=UTF-16LE");
-  }
-  return {};
 }
 
 }  // namespace
@@ -335,7 +327,10 @@ result<void> refuse_other_formats(line_splitter& lines, std::string_view head) {
 result<std::optional<csv_layout>> find_csv_layout(const csv_options& options, line_splitter& lines,
                                                   std::string_view head, line_splitter::remainder rest) {
   lines.begin_file(head);
-  MOLDAU_TRY(refuse_other_formats(lines, head));
+  if (head.starts_with("PK\x03\x04") || head.starts_with("\xd0\xcf\x11\xe0"))
+    return connect::fatal("this is a workbook or a ZIP archive, not CSV. Save the sheet as CSV");
+  if (lines.unit_bytes() == 1 && head.substr(0, 8).contains('\0'))
+    return connect::fatal("this isn't text in the configured encoding. If it is UTF-16, set encoding=UTF-16LE");
   file_start from{.options = options, .lines = lines, .head = head, .rest = rest};
   std::optional<char> delimiter = options.delimiter;
   while (true) {
@@ -351,7 +346,7 @@ result<std::optional<csv_layout>> find_csv_layout(const csv_options& options, li
   MOLDAU_TRY_ASSIGN(const delimiter_trial trial, choose_delimiter(from, delimiter));
   if (!trial.problem.empty()) return connect::fatal(trial.problem);
   if (trial.rows.empty()) return std::nullopt;
-  MOLDAU_TRY_ASSIGN(csv_layout layout, layout_of(trial, options, from.offset));
+  MOLDAU_TRY_ASSIGN(csv_layout layout, layout_of(trial, from));
   if (options.has_header.value_or(true) && trial.rows.size() == 1) return std::nullopt;
   return layout;
 }

@@ -34,7 +34,7 @@ struct csv_layout {
 
 /// Finds the layout of the file that begins with `head`, which should be a megabyte or the whole file. `rest` is `wait`
 /// unless it is the whole file. Returns nothing until `head` holds a row of data. Appending rows that fit the layout
-/// changes only `columns`.
+/// changes only `columns` and `trims`.
 /// Errors: the file is no CSV, or can be read in two ways. The message names the setting that decides.
 [[nodiscard]] result<std::optional<csv_layout>> find_csv_layout(const csv_options& options, line_splitter& lines,
                                                                 std::string_view head, line_splitter::remainder rest);

@@ -25,16 +25,6 @@ std::string misfit_of(const csv_cells& row, const csv_layout& layout) {
   return {};
 }
 
-/// Returns whether it has changed the cell.
-bool tidy_cell(csv_cell& cell, const csv_layout& layout, std::size_t index, bool rewrites_numbers) {
-  const std::size_t size = cell.text.size();
-  if (layout.trims && !cell.is_quoted) cell.text = std::string(cell.trimmed());
-  auto plain = rewrites_numbers ? rewrite_number(cell.text, layout.columns[index], layout.delimiter) : std::nullopt;
-  if (!plain) return cell.text.size() != size;
-  cell.text = *std::move(plain);
-  return true;
-}
-
 }  // namespace
 
 csv_reader::csv_reader(csv_options options, csv_layout layout)
@@ -50,7 +40,7 @@ std::optional<csv_row> csv_reader::next(line_splitter& lines, std::string_view b
   auto row = split_csv_row(options_, layout_.delimiter, lines, bytes, from, rest);
   if (!row) return std::nullopt;
   csv_row out{.size_bytes = row->size_bytes, .has_invalid_bytes = row->has_invalid_bytes};
-  out.is_tidied = row->cells.size() != layout_.names.size();
+  out.is_tidied = layout_.trims || row->cells.size() != layout_.names.size();
   if (row->is_blank()) {
     out.is_tidied = !row->excerpt.empty();
     return out;
@@ -75,7 +65,9 @@ std::optional<csv_row> csv_reader::next(line_splitter& lines, std::string_view b
   std::vector<connect::value> fields;
   fields.reserve(layout_.names.size());
   for (csv_cell& cell : std::span(row->cells).first(layout_.names.size())) {
-    out.is_tidied |= tidy_cell(cell, layout_, fields.size(), options_.rewrites_numbers);
+    if (layout_.trims && !cell.is_quoted) cell.text = std::string(cell.trimmed());
+    if (options_.rewrites_numbers)
+      out.is_tidied |= rewrite_number(cell.text, layout_.columns[fields.size()], layout_.delimiter);
     fields.push_back(!cell.is_quoted && cell.text == options_.null_text ? connect::value() : connect::value(cell.text));
   }
   out.value = connect::value::structure(schema_, fields);

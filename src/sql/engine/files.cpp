@@ -129,7 +129,7 @@ void check_csv_header(duckdb_v2_connection_handle connection, const std::string&
 std::string make_csv_query(duckdb_v2_connection_handle connection, const std::string& arguments, bool is_header_known) {
   const std::string source = fmt::format("read_csv({})", arguments);
   const auto names = read_csv_names(connection, arguments);
-  const auto types = query_cells(connection, fmt::format(csv_types_query, source));
+  auto types = query_cells(connection, fmt::format(csv_types_query, source));
   if (types.empty()) return "FROM " + source;
   if (!is_header_known && lacks_header(names, types)) throw error{errc::invalid_request, std::string(missing_header)};
   const auto texts = sample_csv_texts(connection, source, names.size());
@@ -137,6 +137,8 @@ std::string make_csv_query(duckdb_v2_connection_handle connection, const std::st
   columns.reserve(names.size());
   for (std::size_t i = 0; i < names.size(); ++i) {
     const std::string name = quote_name(names[i]);
+    // As numbers, the versions 3.1 and 3.10 would be the same.
+    if (types.at(i).starts_with("DECIMAL") && ('_' + fold_case(names[i])).ends_with("_version")) types[i] = "VARCHAR";
     const std::string cast = fmt::format("{}({})::{}", types.at(i) == "BOOLEAN" ? "trim" : "", name, types.at(i));
     columns.push_back(
         fmt::format("{} AS {}", types[i] == "VARCHAR" ? mark_content(name, texts[i].content()) : cast, name));

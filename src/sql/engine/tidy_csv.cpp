@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "common/text/csv_reader.hpp"
+#include "sql/query/names.hpp"
 
 namespace moldau::sql::duck {
 namespace {
@@ -69,12 +70,6 @@ void check_points(const connectors::csv_row& row, const connectors::csv_layout& 
   }
 }
 
-void append_csv_cell(std::string& to, std::string_view text) {
-  to += '"';
-  for (const char letter : text) to.append(letter == '"' ? 2 : 1, letter);
-  to += "\",";
-}
-
 }  // namespace
 
 tidy_csv tidy_csv_file(const std::string& path, pipe_copies& copies,
@@ -86,7 +81,8 @@ tidy_csv tidy_csv_file(const std::string& path, pipe_copies& copies,
   auto found = connectors::find_csv_layout(options, lines, head.bytes, head.rest);
   const bool has_header = found.has_value();
   if (!has_header) {
-    if (found.error().message.contains("could be a header or data"))
+    // pandas numbers the columns that have no names.
+    if (found.error().message.contains("could be a header or data") || head.bytes.starts_with(",0"))
       throw error{errc::invalid_request, std::string(missing_header)};
     // DuckDB then decides whether the first row has names.
     options = {.has_header = false, .rewrites_numbers = false};
@@ -127,10 +123,10 @@ tidy_csv tidy_csv_file(const std::string& path, pipe_copies& copies,
     to << std::exchange(text, {});
     return to.good();
   };
-  for (const std::string& name : layout.header) append_csv_cell(text, name);
+  for (const std::string& name : layout.header) text += enclose(name, '"') + ',';
   end_line();
   visit_csv_rows(path, reader, lines, [&](const connectors::csv_row& row, std::string_view, std::ptrdiff_t) {
-    for (const connect::value& cell : row.value.items()) append_csv_cell(text, cell.text());
+    for (const connect::value& cell : row.value.items()) text += enclose(cell.text(), '"') + ',';
     return end_line();
   });
   to.close();

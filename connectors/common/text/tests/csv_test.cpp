@@ -97,11 +97,12 @@ TEST(Csv, ARowThatAddsUpItsColumnIsNoSilentRecord) {
   const std::string rows = "name,amount\nAnna,12.50\nBob,1307.25\n";
   for (const std::string& file :
        {rows + ",1319.75\n", rows + "Grand Total,\"1,319.75\"\n", rows + "Total,1319.75\n,\nPrinted today,\n",
-        "name;amount\nTotal;-1.319,75\nAnna;12,50\nBob;-1.332,25\n"s}) {
+        "name;amount\nTotal;-1.319,75\nAnna;12,50\nBob;-1.332,25\n"s, "page,n\nTotal,30\na,10\nb,20\n"s,
+        "shop,n\nA,120\nB,340\nC,55\nTotal,515\n"s, "item,n,price\ntea,1,2.5\ncake,2,3.5\nGrand Total,3,6\n"s}) {
     EXPECT_THAT(read_csv(file), HasSubstr(") holds totals")) << file;
   }
-  EXPECT_THAT(read_csv("page,n\nTotal,30\na,10\nb,20\n"), HasSubstr("(Total,30) may hold totals"));
-  EXPECT_THAT(read_csv("page,n\na,1\nb,1\n,2\n"), HasSubstr("(,2) may hold totals"));
+  EXPECT_THAT(read_csv("page,n\na,100\nb,20\n,120\n"), HasSubstr("(,120) may hold totals"));
+  EXPECT_THAT(read_csv(rows + ",1319.76\n"), HasSubstr("(,1319.76) may hold totals"));
 
   const std::string grouped = "region,name,n\nEast,a,1\nEast Total,,1\nWest,b,2\nWest Total,,2\nGrand Total,,3\n";
   EXPECT_THAT(read_csv(grouped), HasSubstr("(East Total,,1) may hold totals"));
@@ -109,12 +110,17 @@ TEST(Csv, ARowThatAddsUpItsColumnIsNoSilentRecord) {
 
   std::string many = "name,n\n";
   for (int i = 0; i < 500; ++i) many += "a,10\n";
-  EXPECT_THAT(read_csv(many + ",5000\n"), HasSubstr("(,5000) may hold totals"));
-  EXPECT_THAT(read_csv(many + "Total,5000\nPrinted today,\n"), HasSubstr("(Total,5000) may hold totals"));
+  EXPECT_THAT(read_csv(many + ",5000\n"), HasSubstr("(,5000) holds totals"));
+  EXPECT_THAT(read_csv(many + "Total,5000\nPrinted today,\n"), HasSubstr("(Total,5000) holds totals"));
+  std::string unsummed = many;
+  for (int i = 0; i < 10'000; ++i) unsummed += "a,10\n";
+  EXPECT_THAT(read_csv(unsummed + ",105000\n"), HasSubstr("(,105000) may hold totals"));
 
-  // A group without a name, a product, and a metric.
-  for (const std::string& file : {rows + ",99.00\n", rows + "Mint Total,3.00\n", many + ",70\n", many + ",2000\na,1\n",
-                                  "memory,mb\nused,300\nfree,700\ntotal,1000\n"s}) {
+  // Groups without a name, products, a company, and a metric.
+  for (const std::string& file :
+       {rows + ",99.00\n", rows + "Mint Total,3.00\n", many + ",70\n", many + ",9000\n", unsummed + ",700\n",
+        "page,n\na,1\nb,1\n,2\n"s, "status,n\nopen,12\nheld,38\n,50\n"s, rows + "Total Energies,1319.75\n",
+        many + ",2000\na,1\n", "memory,mb\nused,300\nfree,700\ntotal,1000\n"s}) {
     EXPECT_THAT(read_csv(file), testing::Not(HasSubstr("totals"))) << file;
   }
 }
@@ -145,6 +151,7 @@ TEST(Csv, LinesAroundTheHeaderAreNoRecords) {
 
 TEST(Csv, AFirstRowWithoutNumbersIsUsuallyData) {
   EXPECT_EQ(read_csv("name,n\nAda,many\nBob,2\n"), "{name=Ada,n=many}{name=Bob,n=2}");
+  EXPECT_EQ(read_csv("a,b\nERR,ERR\n1,2\n"), "{a=ERR,b=ERR}{a=1,b=2}");
   EXPECT_EQ(read_csv("a,b\nNA,NA\n1,2\n"), "{a=NA,b=NA}{a=1,b=2}");
   EXPECT_EQ(read_csv("a,b\nx,y\n1,2\nz,z\n"), "{a=x,b=y}{a=1,b=2}{a=z,b=z}");
   EXPECT_EQ(read_csv("a,b\ns,kg\n1,2\n", {{"csv.header", "true"}}), "{a=s,b=kg}{a=1,b=2}");
@@ -164,6 +171,7 @@ TEST(Csv, CellsArriveUnchanged) {
   EXPECT_EQ(read_csv("name\nAda\n\"\"\n\"Doe, Jane\"\n"), "{name=Ada}{name=}{name=Doe, Jane}");
   EXPECT_EQ(read_csv("a;b\n\x80;\xe4\n", {}, "windows-1252"), "{a=€,b=ä}");
   EXPECT_EQ(read_csv(",a,b\n0,x,y\n"), "{column_1=0,a=x,b=y}");
+  EXPECT_EQ(read_csv("a,b\n1, indented\n2,plain\n"), "{a=1,b= indented}{a=2,b=plain}");
   EXPECT_EQ(read_csv("id,name\n"), "");
 }
 
