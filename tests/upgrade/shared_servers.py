@@ -14,6 +14,8 @@ from testbed.servers.opensearch import OpenSearch
 
 from tests.upgrade import ports
 
+REPLICA_SET_ID = "6d6f6c6461752d7465737473"
+
 
 @functools.cache
 def servers_folder() -> Path:
@@ -72,4 +74,12 @@ def shared_mongodb(*oplogs: Path) -> mongodb.MongoDb:
     with mock.patch.object(mongodb, "free_port", return_value=ports.MONGODB_PORT):
         server = mongodb.MongoDb(folder)
     unittest.addModuleCleanup(server.remove)
-    return server.start().initiate()
+    server.start().initiate().close_client()
+    assert server.stop() == 0, server.log_tail()
+    # The connectors' offsets name the replica set's id, which replSetInitiate chooses by itself.
+    with StandaloneMongoDb(folder) as standalone:
+        fixed_id = mongodb.driver("bson").ObjectId(REPLICA_SET_ID)
+        standalone.client.local["system.replset"].update_one({}, {"$set": {"settings.replicaSetId": fixed_id}})
+        standalone.close_client()
+        assert standalone.stop() == 0, standalone.log_tail()
+    return server.start().await_primary()
