@@ -295,6 +295,12 @@ class Queues(WithBroker):
         self.assertLess(time.monotonic() - started, 55)
         self.assertEqual(self.redrive("--execute"), 3)
 
+    def test_jobs_that_a_pipe_s_reader_has_not_taken_stay_in_the_queue(self):
+        member = [os.environ["MOLDAU_BIN"], "-b", self.broker.bootstrap, "consume", self.name, "-g", self.name, "--share"]
+        first = subprocess.run(["sh", "-c", '"$@" | head -n 1', "sh", *member], capture_output=True, text=True, timeout=60)
+        self.assertEqual((first.stdout, first.stderr), ("1\n", ""))
+        self.assertEqual(sorted(self.ok(*member[3:], "-c", 3).lines), ["2", "3", "4"])
+
     def test_keeps_its_locks_while_the_pipe_is_full(self):
         self.configure("share.record.lock.duration.ms=2000")
         self.ok("produce", self.name, stdin="x" * 300_000 + "\n")

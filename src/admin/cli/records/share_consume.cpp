@@ -7,6 +7,7 @@
 #include <span>
 
 #include "admin/cli/io/io.hpp"
+#include "admin/cli/io/io_pipe.hpp"
 #include "admin/cli/io/io_progress.hpp"
 #include "admin/cli/records/lock_renewer.hpp"
 #include "admin/cli/records/share_skips.hpp"
@@ -40,6 +41,7 @@ result<client::admin> connect_to_share_topics(const context& in, const std::vect
 result<void> print_shared(client::share_consumer& consumer, const consume_arguments& told, record_text& text,
                           share_skip_watch& skips, const std::atomic<bool>& interrupted) {
   std::uint64_t left = told.count.value_or(UINT64_MAX);
+  const bool is_pipe = io::is_output_pipe();
   lock_renewer renewer(consumer);
   while (left > 0 && !interrupted) {
     skips.check();
@@ -51,9 +53,10 @@ result<void> print_shared(client::share_consumer& consumer, const consume_argume
         MOLDAU_TRY(text.append(lines, record.topic, record.partition, record, record.delivery_count));
       }
       MOLDAU_TRY(io::write_out(lines));
-      return io::flush_out();
+      MOLDAU_TRY(io::flush_out());
+      return is_pipe ? io::await_pipe_reader(interrupted) : result<void>();
     }));
-    // Only records that were written are accepted; closing releases the others.
+    // Only records that have reached their reader are accepted; closing releases the others.
     for (const client::share_record& record : records) {
       consumer.accept(record);
       skips.mark_printed(record);
@@ -77,6 +80,8 @@ int consume_shared(const context& in, const consume_arguments& told, record_text
   (*properties)["share.acknowledgement.mode"] = "explicit";
   properties->try_emplace("allow.auto.create.topics", "false");
   properties->try_emplace("fetch.max.bytes", bytes_within(in.timeout_ms));
+  // A pipe's reader is a worker, which may buffer all that it finds there, and end after one job.
+  if (io::is_output_pipe()) properties->try_emplace("max.poll.records", "1");
   if (told.count) {
     // A record that is acquired and not printed loses one of its deliveries.
     properties->try_emplace("max.poll.records", std::to_string(std::min<std::uint64_t>(*told.count, 500)));
