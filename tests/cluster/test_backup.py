@@ -182,6 +182,20 @@ class Backups(FaultTest):
         self.tool(new, "restore", self.url, "-c", "retention.ms=-1")
         self.assertEqual(self.tool(new, "consume", "orders", "-g", "billing", "-e").lines, ["second", "third"])
 
+    def test_expired_records_stay_in_a_topic_with_a_retention_of_its_own(self):
+        old = self.started("old", {"log.initial.task.delay.ms": 3_600_000})
+        new = self.started("new", {"log.retention.check.interval.ms": 100, "log.initial.task.delay.ms": 0})
+        record = '{"value": "early", "timestamp": 1000}\n'
+        self.tool(old, "topic", "create", "history", "-p", 1, "-c", "retention.ms=86400000")
+        self.tool(old, "produce", "history", "--json", stdin=record)
+        self.back_up(old)
+        self.tool(new, "restore", self.url)
+        # The brokers have applied the retention once this later record is gone.
+        self.tool(new, "topic", "create", "witness", "-p", 1, "-c", "retention.ms=86400000")
+        self.tool(new, "produce", "witness", "--json", stdin=record)
+        self.until("the retention is applied", lambda: not self.tool(new, "consume", "witness", "-e").lines)
+        self.assertEqual(self.tool(new, "consume", "history", "-e").lines, ["early"])
+
     def test_topics_that_the_user_may_not_describe_are_named_and_fail_a_backup_and_a_single_mirror(self):
         guarded = self.started("guarded", {**AUTHORIZER, "super.users": "User:admin",
                                            "allow.everyone.if.no.acl.found": "true"})

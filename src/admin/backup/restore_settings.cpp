@@ -54,20 +54,28 @@ result<void> change_topic_settings(const surroundings& with, const std::string& 
   return {};
 }
 
-void note_expired_records(const surroundings& with, const std::string& name, const saved_topic& topic,
-                          const copy::topic_facts& wanted) {
+bool has_expired_records(const surroundings& with, const saved_topic& topic, const copy::topic_facts& wanted) {
   const std::int64_t retention_ms = std::strtoll(wanted.setting("retention.ms").c_str(), nullptr, 10);
   const auto has_expired = [&](const saved_partition& one) {
     return !one.pieces.empty() && one.pieces.front().max_timestamp_ms >= 0 &&
            with.time.wall_ms() - one.pieces.front().max_timestamp_ms > retention_ms;
   };
-  if (wanted.setting("cleanup.policy").contains("delete") && retention_ms >= 0 &&
-      std::ranges::any_of(topic.partitions, has_expired)) {
-    with.note(
-        fmt::format("'{}' has records older than its retention.ms, which the brokers will delete. To keep them, "
-                    "delete the topic and restore it with --config retention.ms=-1",
-                    name));
-  }
+  return wanted.setting("cleanup.policy").contains("delete") && retention_ms >= 0 &&
+         std::ranges::any_of(topic.partitions, has_expired);
+}
+
+/// Lets expired records stay for another retention period, unless the backup or the operator has chosen otherwise.
+result<void> keep_expired_records(const surroundings& with, const std::string& name, const copy::topic_facts& wanted) {
+  const std::string property(config::keep_old_records_property);
+  if (wanted.settings.contains(property) && wanted.settings.at(property).is_own) return {};
+  MOLDAU_TRY_ASSIGN(const auto refused, copy::run_inline(copy::apply_accepted_settings(
+                                            with.session(), {.name = name}, {{.name = property, .value = "true"}})));
+  if (refused.empty()) return {};
+  with.note(
+      fmt::format("'{}' has records older than its retention.ms, which the brokers will delete. To keep them, "
+                  "delete the topic and restore it with --config retention.ms=-1",
+                  name));
+  return {};
 }
 
 }  // namespace
@@ -122,8 +130,11 @@ result<void> restore_topic_settings(const surroundings& with, const restore_plan
     const bool gets_own_retention =
         planned != plan.topics.end() &&
         std::ranges::count(planned->second.settings, "retention.ms", &client::config_change::name) > 0;
-    if (gets_own_retention || cluster.topics.at(name).setting(std::string(config::keep_old_records_property)) != "true")
-      note_expired_records(with, name, topic, planner.source.topics.at(name));
+    const bool keeps_by_default = !gets_own_retention && cluster.topics.at(name).setting(
+                                                             std::string(config::keep_old_records_property)) == "true";
+    const copy::topic_facts& wanted = planner.source.topics.at(name);
+    if (!keeps_by_default && has_expired_records(with, topic, wanted))
+      MOLDAU_TRY(keep_expired_records(with, name, wanted));
   }
   return {};
 }
