@@ -7,6 +7,7 @@ import socket
 from decimal import Decimal
 
 from serve_cases import ServeTest
+from testbed.ports import free_port
 from testbed.serving import Service, Subscriber
 from testbed.tool import run
 from testbed.waiting import wait_until
@@ -209,6 +210,21 @@ class HttpTest(ServeTest):
             connection.request("POST", "/query", "SELECT sum(range) FROM range(10000000000000)")
             connection.close()
             wait_until("it has ended", lambda: service.metric("failed_queries_total") == 1)
+
+    def test_an_event_source_outlasts_a_temporary_error_and_learns_of_its_end(self):
+        browser = {"Accept": "text/event-stream"}
+        self.ok("topic", "create", "lamps", "-c", "cleanup.policy=compact")
+        self.put("lamps", {"hall": {"is_on": True}})
+        with Service(self.folder, f"127.0.0.1:{free_port()}", "--timeout", 200) as cut_off:
+            subscriber = Subscriber(cut_off, "/views/lamps/events", browser)
+            self.addCleanup(subscriber.close)
+            (status,) = [event for event in subscriber if event.name]
+            self.assertEqual((status.name, bool(status.data["warning"])), ("status", True))
+        subscriber.close()
+        subscriber.connect(self.service)
+        self.assertEqual(subscriber.next().name, "snapshot")
+        self.assertEqual(subscriber.next().data, {"warning": None})
+        self.assertEqual(self.service.ask("/views/missing/events", headers=browser).status, 404)
 
     def test_a_slow_subscriber_is_disconnected_and_delays_nobody(self):
         self.ok("topic", "create", "busy", "-p", 1, "-c", "cleanup.policy=compact")

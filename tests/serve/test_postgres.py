@@ -35,6 +35,12 @@ PARAMETERS = [
 DIALECT = r"""SELECT id / 2 AS a, -7 / id AS b, (id / 2.0)::FLOAT8 AS c, (sum(id) OVER () / count(*) OVER ())::FLOAT8 AS d,
     INTERVAL '1 hour' / (id / 2 + 1) AS e, 210.13::float * id AS f, round(0.12345::numeric * id, 4) AS g,
     'a_b' LIKE 'a\_b' AS h, 'axb' NOT ILIKE 'A\_b' AS i, words ~ 't' AS j FROM public.kinds ORDER BY day DESC"""
+FUNCTIONS = """SELECT extract(hour FROM moment) / 8 = 1.5 AS a, date_part('second', clock), day::text, coalesce(words, '-'),
+    left(words, 2), exists(SELECT 1), CASE WHEN flag THEN 1 END, (SELECT count(*)::int FROM kinds), extract(day FROM day),
+    format('%s #%s', words, id), make_interval(days => 2, mins => id::int), width_bucket(id, 2, 4, 2), id / 2
+    FROM kinds ORDER BY id"""
+NESTED_JSON = """SELECT json_build_object('a', 1, 'b', 'x', 'c', json_agg(id ORDER BY id DESC) FILTER (WHERE flag)),
+    json_build_array(1, 'x'), json_object_agg(id, flag), json_agg(k.* ORDER BY id) FROM (SELECT id, flag FROM kinds) k"""
 # The forms of Superset's charts: a time grain, a time range, and the largest series.
 CHART = """SELECT DATE_TRUNC('hour', instant) + INTERVAL '5 minutes' * FLOOR(EXTRACT(MINUTE FROM instant) / 5) AS instant,
     flag AS flag, sum(amount) AS "SUM(amount)", COUNT(*) AS count FROM public.kinds
@@ -54,12 +60,22 @@ class PostgresTest(ReferenceTest):
     def connect(self):
         return self.enterContext(psycopg.connect(host="127.0.0.1", port=self.service.postgres_port, autocommit=True))
 
+    def test_nested_json(self):
+        def read(**login):
+            with psycopg.connect(**login) as connection:
+                return connection.execute(NESTED_JSON).fetchall()
+
+        self.compare(read)
+
     def test_psql(self):
         for command in (
             "SELECT * FROM kinds ORDER BY id",
             "SELECT * FROM kinds WHERE id = 2",
             EXPRESSIONS,
             DIALECT,
+            FUNCTIONS,
+            "SELECT generate_series(DATE '2027-01-01', DATE '2027-01-02', INTERVAL '1 day')::date AS day",
+            "SELECT generate_series(1, 3)",
             CHART,
             "SELECT id / 2 * 2 AS bucket, count(*) FROM kinds GROUP BY id / 2 * 2 ORDER BY 1",
             r"\copy (SELECT * FROM kinds ORDER BY id) TO stdout csv header",

@@ -6,7 +6,7 @@
 
 namespace moldau::sql::duck {
 
-/// Rewrites a query so that `/` truncates for integers, and a backslash escapes in `LIKE`. Other statements stay.
+/// Rewrites a query so that its operators, common functions and column names follow PostgreSQL. Other statements stay.
 [[nodiscard]] std::string use_postgres_operators(duckdb_v2_connection_handle connection, const std::string& text);
 
 }  // namespace moldau::sql::duck

@@ -13,9 +13,9 @@ constexpr std::chrono::seconds heartbeat_interval{5};
 /// A subscriber that is ahead for longer has seen records that the topic has lost, or has a wrong id.
 constexpr std::chrono::seconds ahead_time_max{30};
 
+/// `warning` is the one that the subscriber has.
 rt::task<result<void>> send_until_error(service_parts& parts, user_access& user, channel& client,
-                                        const std::string& name, subscription& events) {
-  std::string warning;
+                                        const std::string& name, subscription& events, std::string warning) {
   rt::time_point sent_at = parts.home.now();
   rt::time_point attached_at = sent_at;
   while (true) {
@@ -69,7 +69,9 @@ rt::task<result<void>> stream_events(service_parts& parts, user_access& user, ch
   responses.add_head(200, std::nullopt, "X-Accel-Buffering: no\r\n", "text/event-stream");
   client.output.append("retry: 1000\n\n").append(as_text(*first));
   parts.subscribers->add(1);
-  const result<void> ended = co_await send_until_error(parts, user, client, request.table, events);
+  // An `EventSource` may still show a warning of its last connection.
+  const std::string warning = responses.is_for_event_source ? "unknown" : "";
+  const result<void> ended = co_await send_until_error(parts, user, client, request.table, events, warning);
   parts.subscribers->add(-1);
   if (client.has_timed_out || (!ended && ended.error().code == errc::offset_out_of_range))
     parts.slow_subscribers->add();

@@ -144,6 +144,7 @@ class http_connection {
     // A refusal leaves the body unread, so the connection ends with it.
     responses_.keeps_alive = keeps_alive && !has_body;
     responses_.omits_body = head.verb == http::method::head;
+    responses_.is_for_event_source = head.header("Accept") == "text/event-stream";
     const std::optional<http::target> target = http::parse_target(parser.target_text());
     result<void> done = fail(errc::invalid_argument, "the path is malformed");
     if (target) done = co_await admit(head, *target);

@@ -43,7 +43,7 @@ std::string write_error_body(std::string_view code, std::string_view message) {
 }  // namespace
 
 void response_writer::reset() {
-  keeps_alive = omits_body = false;
+  keeps_alive = omits_body = is_for_event_source = false;
   origin_headers_.clear();
 }
 
@@ -74,6 +74,12 @@ void response_writer::add_error(int status, std::string_view code, std::string_v
 
 void response_writer::add_error(const error& why) {
   const int status = classify_error(why.code).first;
+  if (is_for_event_source && (status == 429 || status == 503 || status == 504)) {
+    std::string events = "retry: 1000\n\nevent: status\ndata: {\"warning\":";
+    values::append_json_string(events, why.message.empty() ? name(why.code) : why.message);
+    add(200, events + "}\n\n", "", "text/event-stream");
+    return;
+  }
   add(status, write_error(why) + "\n",
       status == 401 ? "WWW-Authenticate: Basic realm=\"moldau\", charset=\"UTF-8\"\r\n" : "");
 }

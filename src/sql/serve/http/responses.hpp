@@ -28,6 +28,8 @@ class response_writer {
 
   bool keeps_alive = true;
   bool omits_body = false;
+  /// Such a client never reconnects after another status than 200.
+  bool is_for_event_source = false;
 
  private:
   std::string& to_;

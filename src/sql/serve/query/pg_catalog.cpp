@@ -126,9 +126,12 @@ constexpr catalog_definition catalog_macros[] = {
         WHERE given IN (moldau_name, 'public.' || moldau_name)))sql"},
     {"quote_ident",
      R"sql((x) AS if(regexp_full_match(x, '[a-z_][a-z0-9_]*'), x, '"' || replace(x, '"', '""') || '"'))sql"},
-    {"json_build_object", R"sql((a, b) AS json_object(a::TEXT, b), (a, b, c, d) AS json_object(a::TEXT, b, c::TEXT, d),
-        (a, b, c, d, e, f, g, h, i, j, k, l, m, n) AS json_object(a::TEXT, b, c::TEXT, d, e::TEXT, f, g::TEXT, h,
-        i::TEXT, j, k::TEXT, l, m::TEXT, n))sql"},
+    {"json_object_agg", "(k, v) AS to_json(map(list(k::TEXT), list(v)))"},
+    {"make_interval", R"sql((years := 0, months := 0, weeks := 0, days := 0, hours := 0, mins := 0, secs := 0) AS
+        to_years(years::INT) + to_months(months::INT) + to_weeks(weeks::INT) + to_days(days::INT) + to_hours(hours::INT)
+        + to_minutes(mins::INT) + to_seconds(secs::FLOAT8))sql"},
+    {"width_bucket", R"sql((x, low, high, buckets) AS if(x IS NULL, NULL,
+        least(greatest(floor((x - low) * buckets::FLOAT8 / (high - low)) + 1, 0), buckets + 1))::INT)sql"},
     // Superset writes the bounds of a time range so.
     {"to_date", "(x, pattern) AS if(pattern = 'YYYY-MM-DD', x, error('strptime takes other patterns'))::DATE"},
     {"to_timestamp", R"sql((x) AS system.main.to_timestamp(x), (x, pattern) AS if(

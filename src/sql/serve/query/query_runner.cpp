@@ -36,9 +36,6 @@ class query_runner::user_engine {
 
   result<query_answer> run(const query_request& request, std::size_t result_bytes_max, const std::stop_token& stop) {
     auto found = answer(request, result_bytes_max, stop);
-    if (found && request.is_postgres) {
-      for (result_field& field : found->fields) name_like_postgres(field.name, request.text);
-    }
     auto warnings = tables_.finish_statement();
     MOLDAU_TRY(found.transform([](const auto&) {}));
     MOLDAU_TRY(warnings);
@@ -147,16 +144,6 @@ class query_runner::user_engine {
     for (const std::string& definition : list_catalog_definitions()) MOLDAU_TRY(engine_->fetch_texts(definition));
     has_catalog_ = true;
     return {};
-  }
-
-  /// Programs read `count(*)` as `count`, which DuckDB calls `count_star()`.
-  void name_like_postgres(std::string& name, std::string_view query) const {
-    const std::size_t open = name.find_first_not_of("abcdefghijklmnopqrstuvwxyz_0123456789");
-    if (open == 0 || open == std::string::npos || name[open] != '(' || name.back() != ')' ||
-        query.contains(sql::quote_name(name)) || tables_.has_column(name))
-      return;
-    name = name == "count_star()" ? "count" : name.substr(0, open);
-    if (name.starts_with("moldau_")) name.erase(0, name.find('_') + 1);
   }
 
   served_catalog tables_;

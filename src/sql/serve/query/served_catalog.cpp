@@ -51,7 +51,6 @@ void served_catalog::begin_statement(statement_options statement) {
   opened_.clear();
   exact_names_.clear();
   awaited_.clear();
-  column_names_.clear();
   warnings_.clear();
 }
 
@@ -76,12 +75,6 @@ result<topic_ends> served_catalog::await_writes(const std::string& topic) {
 }
 
 result<std::shared_ptr<const sql::table>> served_catalog::open(const sql::table_request& request) {
-  MOLDAU_TRY_ASSIGN(auto opened, open_table(request));
-  for (const sql::column& one : opened->columns()) column_names_.insert(one.name);
-  return opened;
-}
-
-result<std::shared_ptr<const sql::table>> served_catalog::open_table(const sql::table_request& request) {
   if (request.name == relations_table_name || request.name == columns_table_name) {
     std::shared_ptr<const sql::table>& known = opened_[request.name];
     if (!known) {

@@ -33,15 +33,12 @@ class served_catalog final : public sql::catalog {
   /// Releases the snapshots, and returns the warnings.
   [[nodiscard]] result<std::vector<std::string>> finish_statement();
   [[nodiscard]] bool widen_samples() { return topics_.widen_samples(); }
-  /// Whether a table of the statement has a column of this name.
-  [[nodiscard]] bool has_column(const std::string& name) const { return column_names_.contains(name); }
 
   result<std::vector<std::string>> list_tables() override;
   bool is_table_name(const std::string&) const override { return true; }
   result<std::shared_ptr<const sql::table>> open(const sql::table_request& request) override;
 
  private:
-  [[nodiscard]] result<std::shared_ptr<const sql::table>> open_table(const sql::table_request& request);
   [[nodiscard]] result<topic_ends> await_writes(const std::string& topic);
   /// By object id.
   [[nodiscard]] result<std::map<std::int64_t, std::string>> list_relations();
@@ -59,7 +56,6 @@ class served_catalog final : public sql::catalog {
   std::map<std::string, std::shared_ptr<const sql::table>> opened_;
   std::map<std::string, std::string> exact_names_;
   std::map<std::string, topic_ends> awaited_;
-  std::set<std::string> column_names_;
 };
 
 }  // namespace moldau::serve
