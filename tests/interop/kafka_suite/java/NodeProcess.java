@@ -92,7 +92,10 @@ public final class NodeProcess {
         properties.putIfAbsent("moldau.share.initial.auto.offset.reset", "latest");
         properties.putIfAbsent("moldau.share.initial.isolation.level", "read_uncommitted");
         properties.putIfAbsent("moldau.share.redelivery.backoff.ms", "0");
-        properties.putIfAbsent("default.replication.factor", "1");
+        // A broker's own value would override that of a test's controller.
+        if (layout.isController(id)) {
+            properties.putIfAbsent("default.replication.factor", "1");
+        }
         properties.putIfAbsent("offsets.topic.replication.factor", "3");
         properties.put("moldau.min.insync.replicas.auto", "false");
         properties.put("moldau.log.keep.old.records", "false");
