@@ -8,6 +8,7 @@
 #include "admin/cli/io/io_line_editor.hpp"
 #include "admin/cli/sql/live_table.hpp"
 #include "admin/cli/sql/view_commands.hpp"
+#include "admin/cli/text/table.hpp"
 #include "sql/views/runner/memory_state.hpp"
 #include "sql/views/runner/view_loop.hpp"
 
