@@ -87,9 +87,10 @@ class SecuredTest(BrowserTest):
             self.field("Name to confirm").fill(confirm)
         expect(submit).to_be_enabled()
         self.screenshot(f"{self.dialog().get_attribute('aria-label')} as {user}")
-        # The pages also read records with POST.
+        # The pages also read records with POST. Only an export asks for whole ones.
         with self.page.expect_response(lambda response: response.request.method == "POST" and
-                                       response.url.endswith("/records") == (route == "records")) as sent:
+                                       response.url.endswith("/records") == (route == "records") and
+                                       (route != "records" or "whole" in response.request.post_data_json)) as sent:
             submit.click()
         self.assertEqual(sent.value.status, 200 if user == "admin" else 403, sent.value.text())
         if user != "admin":
