@@ -5,7 +5,6 @@
 #include <algorithm>
 #include <chrono>
 #include <limits>
-#include <sstream>
 
 #include "core/base/topic_name.hpp"
 #include "core/wire/record_batch.hpp"
@@ -35,13 +34,6 @@ void for_each_value(bytes_view batches, Each each) {
   }
 }
 
-std::set<broker_id> parse_voter_ids(const std::string& text) {
-  std::set<broker_id> out;
-  std::istringstream ids(text);
-  for (std::int32_t id = 0; ids >> id;) out.emplace(id);
-  return out;
-}
-
 }  // namespace
 
 metadata_log::metadata_log(rt::world& world, options chosen)
@@ -52,15 +44,7 @@ metadata_log::metadata_log(rt::world& world, options chosen)
       tail_(options_.storage.tail_cache_bytes_per_log, options_.storage.tail_cache_bytes_per_log),
       sync_(disk_world_, options_.storage, [this](const error& why) { on_failed(why); }),
       quorum_(options_.quorum),
-      cluster_id_(options_.cluster_id),
-      is_formatted_(!cluster_id_.empty()),
-      changing_id_(world),
-      incarnations_(options_.quorum.self.id),
-      fetching_(world, options_.connections, node_role::controller,
-                {.client_id = fmt::format("raft-client-{}", options_.quorum.self.id.value()),
-                 .connect_timeout_ms = options_.request_timeout_ms,
-                 .request_timeout_ms = options_.request_timeout_ms,
-                 .traffic = options_.traffic}) {}
+      incarnations_(options_.quorum.self.id) {}
 
 metadata_log::~metadata_log() = default;
 
@@ -137,23 +121,20 @@ rt::task<result<void>> metadata_log::open() {
     co_return fail(supported.error().code,
                    fmt::format("{} can't be used: {}", files_.partition_directory(), supported.error().message));
   }
-  MOLDAU_CO_TRY(co_await load_committed_batch());
+  MOLDAU_CO_TRY(co_await history_.load_committed_batch());
   co_return co_await load_markers();
 }
 
 rt::task<result<void>> metadata_log::load_markers() {
-  MOLDAU_CO_TRY_ASSIGN(const auto id, co_await files_.read_marker(metadata_marker::provisional_cluster_id));
-  if (id && !is_formatted_) cluster_id_ = *id;
-  if (id && is_formatted_) MOLDAU_CO_TRY(co_await files_.remove_marker(metadata_marker::provisional_cluster_id));
+  MOLDAU_CO_TRY(co_await identity_.load());
 
   MOLDAU_CO_TRY_ASSIGN(const auto refilling, co_await files_.read_marker(metadata_marker::refilling));
-  MOLDAU_CO_TRY_ASSIGN(const auto other_voters, co_await files_.read_marker(metadata_marker::other_voters));
-  voter_ids_ = parse_voter_ids(other_voters.value_or(""));
+  MOLDAU_CO_TRY_ASSIGN(const bool had_other_voters, co_await membership_.load_voter_ids());
   MOLDAU_CO_TRY_ASSIGN(const auto incarnations, co_await files_.read_marker(metadata_marker::incarnations));
   incarnations_.load(incarnations.value_or(""));
   // A torn tail was never synced, so never confirmed either.
   const bool is_shortened = log_->integrity() == storage::log_integrity::incomplete;
-  if (is_shortened && is_alone() && other_voters) {
+  if (is_shortened && is_alone() && had_other_voters) {
     co_return fail(errc::corrupt_message,
                    fmt::format("{} was damaged, and has lost the records that name the other voters. Give this node "
                                "empty log directories, and it is filled from the other nodes",
@@ -163,10 +144,7 @@ rt::task<result<void>> metadata_log::load_markers() {
   if (was_refilling_ && !refilling) MOLDAU_CO_TRY(co_await files_.write_marker(metadata_marker::refilling));
   log_->mark_intact();
 
-  MOLDAU_CO_TRY_ASSIGN(const auto joining, co_await files_.read_marker(metadata_marker::joining));
-  is_joining_ = joining || options_.joins_as_voter;
-  if (is_joining_ && !joining) MOLDAU_CO_TRY(co_await files_.write_marker(metadata_marker::joining));
-  co_return result<void>{};
+  co_return co_await membership_.load_joining();
 }
 
 rt::task<result<void>> metadata_log::start() {
@@ -175,20 +153,24 @@ rt::task<result<void>> metadata_log::start() {
   if (!files_.snapshots().empty() && files_.snapshots().rbegin()->end_offset == end.end) {
     end.epoch = std::max(end.epoch, files_.snapshots().rbegin()->epoch);
   }
-  MOLDAU_CO_TRY(co_await check_applied(end));
+  MOLDAU_CO_TRY_ASSIGN(const bool is_rolled_back, co_await history_.check_applied(end, is_alone()));
+  if (is_rolled_back) {
+    was_refilling_ = true;
+    MOLDAU_CO_TRY(co_await files_.write_marker(metadata_marker::refilling));
+  }
   auto started = quorum_.start({.state = persisted,
                                 .end = end,
                                 .control = std::move(control_),
                                 .is_refilling = was_refilling_,
-                                .has_cluster_id = !cluster_id_.empty(),
-                                .voter_ids = voter_ids_,
-                                .committed = applied_end_},
+                                .has_cluster_id = !identity_.id().empty(),
+                                .voter_ids = membership_.stored_voter_ids(),
+                                .committed = history_.applied_end()},
                                now_ms(), world_.wall_ms());
   if (!started) co_return std::unexpected<error>(std::move(started).error());
   carry_out(*std::move(started));
   co_await carried_out();
-  running_.spawn(fetch_loop());
-  running_.spawn(membership_loop());
+  running_.spawn(fetcher_.run());
+  running_.spawn(membership_.run([this] { report_leader_loss(); }));
   co_return result<void>{};
 }
 
@@ -236,10 +218,12 @@ rt::task<result<raft::peer_answer>> metadata_log::answer(const raft::peer_reques
   raft::quorum_effects effects;
   const raft::peer_answer out = quorum_.answer(request, now_ms(), effects);
   if (out.error == errc::invalid_voter_key && request.to.id == options_.quorum.self.id && is_controller()) {
-    troubles_[address_of(options_.quorum.endpoints)] = fmt::format(
-        "this node's vote belongs to its earlier directory, {}, and only a leader can move it. If most voters have "
-        "lost their disks, follow \"When most disks are lost\" in the recovery guide",
-        request.to.directory.to_string());
+    peers_.note_trouble(
+        peers_.address_of(options_.quorum.endpoints),
+        fmt::format(
+            "this node's vote belongs to its earlier directory, {}, and only a leader can move it. If most voters have "
+            "lost their disks, follow \"When most disks are lost\" in the recovery guide",
+            request.to.directory.to_string()));
   }
   carry_out(std::move(effects));
   co_await carried_out();
@@ -269,18 +253,9 @@ void metadata_log::carry_out(raft::quorum_effects effects) {
     logger_.info("no longer leads the metadata quorum (epoch {})", quorum_.epoch().value());
     options_.on_lost_lead();
   }
-  if (effects.became_leader && cluster_id_.empty() && quorum_.is_refilling()) {
-    // A silent voter may hold a cluster. The new id must exist before its first fetch can come, and keeps it out.
-    cluster_id_ = random_uuid(world_).to_string();
-    logger_.warn("creates the new, empty cluster {} without an answer from node {}", cluster_id_,
-                 quorum_.unheard_voters().empty() ? no_broker.value() : quorum_.unheard_voters().front().value());
-  }
+  if (effects.became_leader && identity_.id().empty() && quorum_.is_refilling()) identity_.create_unconfirmed();
   effects_.push_back(std::move(effects));
-  // Whoever waits for an answer of a node that doesn't lead any more waits for nothing.
-  if (fetched_epoch_ != no_leader_epoch && (quorum_.epoch() != fetched_epoch_ || quorum_.leader() != fetched_leader_)) {
-    fetched_epoch_ = no_leader_epoch;
-    fetching_.drop();
-  }
+  fetcher_.cancel_stale_request();
   arm_timer();
   if (!carrying_) running_.spawn(carry_loop());
 }
@@ -308,11 +283,12 @@ rt::task<result<void>> metadata_log::carry(raft::quorum_effects effects) {
     arm_timer();
   }
   if (effects.began_refilling) MOLDAU_CO_TRY(co_await files_.write_marker(metadata_marker::refilling));
-  if (!is_formatted_ && effects.became_leader) MOLDAU_CO_TRY(co_await found_cluster());
-  if (!is_formatted_ && effects.high_watermark > offset(0)) MOLDAU_CO_TRY(co_await confirm_cluster_id());
-  if (is_controller()) MOLDAU_CO_TRY(co_await store_voter_ids());
+  if (!identity_.is_formatted() && effects.became_leader) MOLDAU_CO_TRY(co_await identity_.found_cluster());
+  if (!identity_.is_formatted() && effects.high_watermark > offset(0))
+    MOLDAU_CO_TRY(co_await identity_.confirm_cluster_id());
+  if (is_controller()) MOLDAU_CO_TRY(co_await membership_.store_voter_ids());
   if (effects.install) {
-    std::vector<shared_bytes> file{std::exchange(installing_, {})};
+    std::vector<shared_bytes> file{fetcher_.take_snapshot_file()};
     MOLDAU_CO_TRY(co_await files_.write_snapshot(*effects.install, std::move(file)));
     MOLDAU_CO_TRY(co_await log_->truncate_fully_and_start_at(effects.install->end_offset));
     MOLDAU_CO_TRY(co_await files_.remove_snapshots_before(effects.install->end_offset));
@@ -337,23 +313,8 @@ rt::task<result<void>> metadata_log::carry(raft::quorum_effects effects) {
   }
   wake_.notify_all();
   options_.on_news();
-  // A restored voter may give this epoch a second leader, whose log differs only from the epoch's first batch on.
-  const bool is_new_epoch = committed_batch_ && committed_batch_->epoch < log_->latest_epoch();
-  if (effects.high_watermark && (is_new_epoch || now_ms() >= committed_batch_due_ms_)) {
-    MOLDAU_CO_TRY(co_await save_committed_batch());
-  }
+  if (effects.high_watermark && history_.is_save_due()) MOLDAU_CO_TRY(co_await history_.save_committed_batch());
   co_return result<void>{};
-}
-
-rt::task<result<void>> metadata_log::store_voter_ids() {
-  std::set<broker_id> ids = quorum_.voter_ids_to_store(voter_ids_);
-  if (ids.size() == 1 && ids.contains(options_.quorum.self.id)) ids.clear();
-  if (ids == voter_ids_) co_return result<void>{};
-  voter_ids_ = std::move(ids);
-  if (voter_ids_.empty()) co_return co_await files_.remove_marker(metadata_marker::other_voters);
-  std::string text;
-  for (const broker_id id : voter_ids_) text += fmt::format("{}\n", id.value());
-  co_return co_await files_.write_marker(metadata_marker::other_voters, std::move(text));
 }
 
 rt::task<void> metadata_log::carried_out() {
@@ -408,12 +369,12 @@ rt::task<void> metadata_log::stop(bool clean) {
   timer_.reset();
   wake_.notify_all();
   ending_.notify_all();
-  fetching_.close();
-  for (auto& [id, connection] : voters_) connection->close();
+  fetcher_.close();
+  peers_.close();
   co_await running_.drained();
   if (log_ == nullptr) co_return;
   log_->set_listener(nullptr);
-  if (auto saved = co_await save_committed_batch(); !saved) logger_.warn("{}", saved.error().message);
+  if (auto saved = co_await history_.save_committed_batch(); !saved) logger_.warn("{}", saved.error().message);
   if (clean) {
     if (auto closed = co_await log_->close(); !closed) logger_.warn("{}", closed.error().message);
   } else {

@@ -1,9 +1,5 @@
-// A follower's check that its leader has the history which the follower knows as committed.
-//
-// Raft compares logs by offset and epoch only. A controller that was formatted again with its old cluster id, or
-// restored from a backup, uses the same offsets and epochs for other records. So each node notes a committed batch on
-// its disk, and compares it with the leader's before it accepts anything. That takes an ordinary fetch, which Apache
-// Kafka's controllers answer too.
+#include "server/broker/quorum/committed_history.hpp"
+
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -14,7 +10,6 @@
 #include "core/wire/protocol/fetch_request.hpp"
 #include "core/wire/protocol/fetch_response.hpp"
 #include "core/wire/record_batch.hpp"
-#include "server/broker/quorum/metadata_log.hpp"
 #include "server/broker/wiring/metadata_service.hpp"
 #include "server/broker/wiring/read_log.hpp"
 #include "server/storage/checked_numbers.hpp"
@@ -41,7 +36,7 @@ std::optional<wire::batch_view> find_sound_batch(bytes_view batches, offset at) 
 
 }  // namespace
 
-rt::task<result<void>> metadata_log::load_committed_batch() {
+rt::task<result<void>> committed_history::load_committed_batch() {
   MOLDAU_CO_TRY_ASSIGN(const auto text, co_await files_.read_marker(metadata_marker::committed_batch));
   if (!text) co_return result<void>{};
   if (const auto numbers = storage::parse_checked_numbers(*text); numbers && numbers->size() == 3) {
@@ -55,44 +50,44 @@ rt::task<result<void>> metadata_log::load_committed_batch() {
   co_return result<void>{};
 }
 
-rt::task<std::optional<committed_batch>> metadata_log::read_committed_batch(offset last) {
-  if (last < log_->log_start() || last >= log_->log_end()) co_return std::nullopt;
-  const auto bytes = co_await read_log(*log_, {.from = last, .max_bytes = one_batch_bytes, .upper_bound = last + 1});
+rt::task<std::optional<committed_batch>> committed_history::read_committed_batch(offset last) {
+  if (last < host_.log().log_start() || last >= host_.log().log_end()) co_return std::nullopt;
+  const auto bytes =
+      co_await read_log(host_.log(), {.from = last, .max_bytes = one_batch_bytes, .upper_bound = last + 1});
   // The metadata loader reads the same batch, and reports any damage.
   const auto batch = bytes ? find_sound_batch(*bytes, last) : std::nullopt;
   if (!batch) co_return std::nullopt;
   co_return committed_batch{.last = last, .epoch = batch->leader_epoch(), .crc = batch->crc()};
 }
 
-rt::task<std::optional<committed_batch>> metadata_log::note_applied(offset last) {
+rt::task<std::optional<committed_batch>> committed_history::note_applied(offset last) {
   // Otherwise a voter would look rolled back after a power cut.
-  if (is_controller() && last < log_->log_end() && log_->synced_end() <= last) {
-    if (const auto synced = co_await log_->await_synced(last + 1); !synced) co_return std::nullopt;
+  if (options_.is_controller() && last < host_.log().log_end() && host_.log().synced_end() <= last) {
+    if (const auto synced = co_await host_.log().await_synced(last + 1); !synced) co_return std::nullopt;
   }
   const auto batch = co_await read_committed_batch(last);
-  if (batch) options_.applied = batch;
+  if (batch) applied_ = batch;
   co_return batch;
 }
 
-const std::optional<committed_batch>& metadata_log::latest_committed_batch() const {
-  const bool is_applied_later =
-      options_.applied && (!committed_batch_ || options_.applied->last > committed_batch_->last);
-  return is_applied_later ? options_.applied : committed_batch_;
+const std::optional<committed_batch>& committed_history::latest_committed_batch() const {
+  const bool is_applied_later = applied_ && (!committed_batch_ || applied_->last > committed_batch_->last);
+  return is_applied_later ? applied_ : committed_batch_;
 }
 
-rt::task<result<void>> metadata_log::check_applied(raft::log_end end) {
-  if (!options_.applied) co_return result<void>{};
-  const committed_batch applied = *options_.applied;
+rt::task<result<bool>> committed_history::check_applied(raft::log_end end, bool is_alone) {
+  if (!applied_) co_return false;
+  const committed_batch applied = *applied_;
   applied_end_ = {.end = applied.last + 1, .epoch = applied.epoch};
   if (end.reaches(applied_end_)) {
     const auto own = co_await read_committed_batch(applied.last);
-    if (end.end > applied.last && (!own || own->crc == applied.crc)) co_return result<void>{};
+    if (end.end > applied.last && (!own || own->crc == applied.crc)) co_return false;
     co_return fail(errc::inconsistent_cluster_id,
                    fmt::format("{} has another history than this node's logs: it lacks the change at offset {}, which "
                                "they have acted on. {}",
                                files_.partition_directory(), applied.last.value(), lost_metadata_advice));
   }
-  if (is_alone()) {
+  if (is_alone) {
     co_return fail(
         errc::inconsistent_cluster_id,
         fmt::format("{} is older than this node's logs: it ends at offset {}, and they have acted on offset "
@@ -100,39 +95,44 @@ rt::task<result<void>> metadata_log::check_applied(raft::log_end end) {
                     files_.partition_directory(), end.end.value(), applied.last.value(), lost_metadata_advice));
   }
   // A broker that isn't a controller acts on records before it syncs them, so this is no sign of a rollback there.
-  if (!is_controller()) co_return result<void>{};
+  if (!options_.is_controller()) co_return false;
   logger_.warn("{} is older than this node's logs, as after a rollback: the rest must come from another voter",
                files_.partition_directory());
-  was_refilling_ = true;
-  co_return co_await files_.write_marker(metadata_marker::refilling);
+  co_return true;
 }
 
-std::string metadata_log::describe_rollback() const {
+std::string committed_history::describe_rollback() const {
   if (quorum_.end_offset() >= applied_end_.end) return {};
   return fmt::format("{} is older than this node's logs: it ends at offset {}, and they have acted on offset {}",
                      files_.partition_directory(), quorum_.end_offset().value(), applied_end_.end.value() - 1);
 }
 
-void metadata_log::save_committed_batch_soon() {
-  committed_batch_due_ms_ = std::min(committed_batch_due_ms_, now_ms() + committed_batch_delay_ms);
+void committed_history::save_committed_batch_soon() {
+  committed_batch_due_ms_ = std::min(committed_batch_due_ms_, host_.now_ms() + committed_batch_delay_ms);
 }
 
-rt::task<result<void>> metadata_log::save_committed_batch() {
-  const offset last = log_->high_watermark() - 1;
+bool committed_history::is_save_due() const {
+  // A restored voter may give this epoch a second leader, whose log differs only from the epoch's first batch on.
+  const bool is_new_epoch = committed_batch_ && committed_batch_->epoch < host_.log().latest_epoch();
+  return is_new_epoch || host_.now_ms() >= committed_batch_due_ms_;
+}
+
+rt::task<result<void>> committed_history::save_committed_batch() {
+  const offset last = host_.log().high_watermark() - 1;
   // The only voter never follows.
-  if (last < log_->log_start() || (committed_batch_ && last <= committed_batch_->last) ||
+  if (last < host_.log().log_start() || (committed_batch_ && last <= committed_batch_->last) ||
       quorum_.voters().is_only_voter(options_.quorum.self)) {
     co_return result<void>{};
   }
   const auto batch = co_await read_committed_batch(last);
   if (!batch) co_return result<void>{};
   committed_batch_ = batch;
-  committed_batch_due_ms_ = now_ms() + committed_batch_interval_ms;
+  committed_batch_due_ms_ = host_.now_ms() + committed_batch_interval_ms;
   const std::array<std::int64_t, 3> numbers{last.value(), batch->epoch.value(), batch->crc};
   co_return co_await files_.write_marker(metadata_marker::committed_batch, storage::encode_checked_numbers(numbers));
 }
 
-result<void> metadata_log::check_leader_epoch(const rt::endpoint& from, const raft::log_answer& answer) const {
+result<void> committed_history::check_leader_epoch(const rt::endpoint& from, const raft::log_answer& answer) const {
   // A deposed leader that hasn't noticed yet answers the same, so this ends nothing.
   const auto& known = latest_committed_batch();
   if (!known || answer.error != errc::unknown_leader_epoch || answer.leader == no_broker ||
@@ -144,8 +144,8 @@ result<void> metadata_log::check_leader_epoch(const rt::endpoint& from, const ra
                           from.to_string(), answer.epoch.value(), known->epoch.value(), lost_metadata_advice));
 }
 
-rt::task<result<void>> metadata_log::check_history(rt::endpoint from, std::shared_ptr<peer::connection> connection,
-                                                   leader_epoch epoch) {
+rt::task<result<void>> committed_history::check_history(rt::endpoint from, std::shared_ptr<peer::connection> connection,
+                                                        leader_epoch epoch, std::string cluster_id) {
   // A controller with a new disk may lead in the same epoch again, but not over the same connection.
   if (!latest_committed_batch() || (history_checked_in_ == epoch && history_checked_over_.lock() == connection)) {
     co_return result<void>{};
@@ -153,7 +153,6 @@ rt::task<result<void>> metadata_log::check_history(rt::endpoint from, std::share
   const committed_batch known = *latest_committed_batch();
   // Without a replica id it confirms nothing. With the leader's own epoch, only the end of its log counts as diverging.
   wire::protocol::fetch_request message;
-  const std::string cluster_id = cluster_id_;
   message.cluster_id = cluster_id;
   message.max_wait_ms = 0;
   message.max_bytes = one_batch_bytes;
@@ -164,14 +163,10 @@ rt::task<result<void>> metadata_log::check_history(rt::endpoint from, std::share
   asked.current_leader_epoch = epoch;
   asked.fetch_offset = known.last;
   asked.last_fetched_epoch = epoch;
-  // A new leader ends this wait.
-  fetched_leader_ = quorum_.leader();
-  fetched_epoch_ = quorum_.epoch();
   const auto reply = co_await connection->call<wire::protocol::fetch_response>(
       std::move(message), {.version_min = history_fetch_version_min});
-  fetched_epoch_ = no_leader_epoch;
   if (!reply) co_return std::unexpected<error>(reply.error());
-  if (stopping_ || failed_) co_return fail(errc::closed, "this node is stopping");
+  if (host_.is_ending()) co_return fail(errc::closed, "this node is stopping");
   const auto retry = [&] {
     return fail(errc::not_controller, fmt::format("{} doesn't serve the metadata log yet", from.to_string()));
   };
@@ -192,7 +187,7 @@ rt::task<result<void>> metadata_log::check_history(rt::endpoint from, std::share
                                "{}, which this node knows as committed. {}",
                                from.to_string(), is_missing ? "ends before" : "has another record at",
                                known.last.value(), lost_metadata_advice)};
-    on_failed(why);
+    host_.on_failed(why);
     co_return std::unexpected<error>(why);
   }
   history_checked_in_ = epoch;
