@@ -9,6 +9,7 @@
 #include "core/wire/protocol/create_acls_response.hpp"
 #include "core/wire/protocol/delete_acls_request.hpp"
 #include "core/wire/protocol/delete_acls_response.hpp"
+#include "server/metadata/acl_index.hpp"
 #include "server/metadata/acls.hpp"
 #include "server/metadata/controller.hpp"
 #include "server/metadata/records.hpp"
@@ -19,6 +20,11 @@ namespace {
 /// Kafka's limit on the records of one request.
 constexpr std::size_t acls_per_request_max = 10'000;
 constexpr std::string_view too_many_acls = "One request may create or delete at most 10000 ACLs.";
+/// The quorum's core serves nobody else while it compares filters with ACLs.
+constexpr std::size_t acl_comparisons_max = 2'000'000;
+constexpr std::string_view too_many_acl_comparisons =
+    "The filters would have to be compared with too many ACLs. Send fewer filters in one request, or give each a "
+    "resource name and a principal.";
 
 shared_bytes record_of_acl(const uuid& id, const acl& from) {
   wire::metadata::access_control_entry_record out;
@@ -79,18 +85,22 @@ outcome<wire::protocol::delete_acls_response> controller::delete_acls(
   constexpr std::size_t repeated_bytes_max = std::size_t{4} << 20U;
   std::size_t repeated_bytes = 0;
   bool is_too_large = request.filters.size() > acls_per_request_max;
+  bool is_too_slow = false;
+  acl_index index(*latest_.acls);
   for (const auto& fields : request.filters) {
     auto& out = response.filter_results.emplace_back();
     out.error_message.reset();
-    if (is_too_large) continue;
+    // Checked before the filter, so that a request with one filter is never refused for this.
+    is_too_slow = index.comparisons() > acl_comparisons_max;
+    if (is_too_large || is_too_slow) continue;
     const auto filter = acl_filter::from(fields);
     if (const auto valid = filter.check(); !valid) {
       out.error_code = valid.error().code;
       out.error_message = arena.store(std::string_view(valid.error().message));
       continue;
     }
-    for (const auto& [id, one] : *latest_.acls) {
-      if (!filter.matches(one)) continue;
+    for (const acl_index::entry* found : index.find(filter)) {
+      const auto& [id, one] = *found;
       if (!removed.insert(id).second)
         repeated_bytes += one.resource_name.size() + one.principal.size() + one.host.size();
       // Filters may overlap, and the response lists an ACL once for each.
@@ -108,11 +118,11 @@ outcome<wire::protocol::delete_acls_response> controller::delete_acls(
                                    .permission_type = one.permission});
     }
   }
-  if (is_too_large) {
+  if (is_too_large || is_too_slow) {
     removed.clear();
     for (auto& out : response.filter_results) {
       out.error_code = errc::invalid_request;
-      out.error_message = too_many_acls;
+      out.error_message = is_too_large ? too_many_acls : too_many_acl_comparisons;
       out.matching_acls.clear();
     }
   }

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <map>
 
 #include "core/wire/arena.hpp"
 #include "core/wire/metadata/config_record.hpp"
@@ -137,12 +138,13 @@ outcome<wire::protocol::update_features_response> controller::update_features(
   result<void> done;
   // An upgrade to a release raises metadata.version together with the features that need it.
   std::int16_t metadata_level = metadata_version();
+  std::map<std::string_view, int> mentions;
   for (const auto& update : request.feature_updates) {
+    ++mentions[update.feature];
     if (update.feature == metadata_version_feature) metadata_level = update.max_version_level;
   }
   for (const auto& update : request.feature_updates) {
-    const bool repeated =
-        std::ranges::count(request.feature_updates, update.feature, [](const auto& u) { return u.feature; }) > 1;
+    const bool repeated = mentions[update.feature] > 1;
     // Version 0 has a flag instead of the kind of update.
     const std::int8_t type = version == 0 && update.allow_downgrade
                                  ? static_cast<std::int8_t>(upgrade_type::safe_downgrade)

@@ -39,16 +39,32 @@ constexpr std::string_view too_many_partitions = "Excessively large number of pa
 constexpr std::string_view no_such_topic = "This server does not host this topic-partition.";
 constexpr std::string_view unknown_id = "This server does not host this topic ID.";
 
-/// Metrics write '.' as '_': two names that differ only there are one. Thousands of new topics may each be held against
-/// thousands that are there, so nothing is copied.
-std::optional<std::string> colliding(const image& in, std::string_view name) {
-  if (name.find_first_of("._") == std::string_view::npos) return std::nullopt;
-  const auto unified = [](char c) { return c == '.' ? '_' : c; };
-  std::optional<std::string> found;
+/// Metrics write '.' as '_', so two names that differ only there collide. Returns the existing topic that each such
+/// name of the request collides with. One pass over the existing topics serves the whole request.
+std::map<std::string_view, std::string> find_name_collisions(const image& in,
+                                                             const wire::protocol::create_topics_request& request) {
+  std::map<std::string, std::vector<std::string_view>> asked;
+  std::string unified;
+  const auto unify = [&unified](std::string_view name) -> const std::string& {
+    unified = name;
+    std::ranges::replace(unified, '.', '_');
+    return unified;
+  };
+  for (const auto& one : request.topics) {
+    // `plan_topic` has other errors for these.
+    if (one.name == base::metadata_topic || base::topic_name_mistake(one.name) ||
+        in.find_topic(std::string(one.name)) != nullptr)
+      continue;
+    if (one.name.find_first_of("._") != std::string_view::npos) asked[unify(one.name)].push_back(one.name);
+  }
+  std::map<std::string_view, std::string> out;
+  if (asked.empty()) return out;
   in.topic_ids.for_each([&](const std::string& other, const topic_id&) {
-    if (!found && std::ranges::equal(other, name, {}, unified, unified)) found = other;
+    const auto found = asked.find(unify(other));
+    if (found == asked.end()) return;
+    for (const std::string_view name : found->second) out.try_emplace(name, other);
   });
-  return found;
+  return out;
 }
 
 partition partition_of(partition_id id, const std::vector<broker_id>& replicas, const image& in) {
@@ -274,10 +290,6 @@ result<controller::new_topic> controller::plan_topic(
   if (latest_.find_topic(name) != nullptr) {
     return fail(errc::topic_already_exists, fmt::format("Topic '{}' already exists.", name));
   }
-  if (const auto other = colliding(latest_, name)) {
-    return fail(errc::invalid_topic_exception,
-                fmt::format("Topic '{}' collides with existing topic: {}", name, *other));
-  }
   new_topic out;
   std::string nulls;
   for (const auto& c : asked.configs) {
@@ -357,10 +369,16 @@ outcome<wire::protocol::create_topics_response> controller::create_topics(
   // Topics that ask for no partitions at all are looked at as well.
   const bool too_many = std::max(asked_partitions(request, options_.config->int32("num.partitions")),
                                  static_cast<std::int64_t>(request.topics.size())) > max_partitions_per_request;
+  std::map<std::string_view, std::string> collisions;
+  if (!too_many) collisions = find_name_collisions(latest_, request);
   answer_each(
       request.topics, response.topics, records, arena, &new_topic::records,
       [&](const auto& asked, std::size_t room) -> result<new_topic> {
         if (too_many) return fail(errc::policy_violation, std::string(too_many_partitions));
+        if (const auto other = collisions.find(asked.name); other != collisions.end()) {
+          return fail(errc::invalid_topic_exception,
+                      fmt::format("Topic '{}' collides with existing topic: {}", asked.name, other->second));
+        }
         MOLDAU_TRY_ASSIGN(new_topic planned, plan_topic(asked, room, now_ms));
         MOLDAU_TRY(rules.check_new_topic(asked.name, std::ssize(planned.partitions),
                                          std::ssize(planned.partitions[0].replicas), planned.configs));

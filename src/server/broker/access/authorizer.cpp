@@ -1,6 +1,7 @@
 #include "server/broker/access/authorizer.hpp"
 
 #include <algorithm>
+#include <chrono>
 #include <utility>
 
 #include "server/broker/access/client_address.hpp"
@@ -10,20 +11,38 @@ namespace moldau::broker {
 
 using metadata::acl_operation;
 
+authorizer::authorizer(config::access_settings settings, decltype(metadata::image::acls) acls,
+                       std::int16_t metadata_version)
+    : settings_(std::move(settings)), acls_(std::move(acls)), metadata_version_(metadata_version) {}
+
 authorizer::authorizer(config::access_settings settings, const metadata::image& image)
-    : settings_(std::move(settings)), acls_(image.acls), metadata_version_(image.metadata_version()) {
-  for (const auto& [id, one] : *acls_) {
-    resource_rules& of_type = rules_[static_cast<metadata::acl_resource>(one.resource_type)];
-    const bool is_prefix = static_cast<metadata::acl_pattern>(one.pattern_type) == metadata::acl_pattern::prefixed;
-    if (is_prefix) of_type.prefix_lengths.insert(one.resource_name.size());
-    rules_by_name& by_name = is_prefix ? of_type.prefixed : of_type.literal;
-    rule added{.source = &one, .address = canonical_address(one.host)};
-    // Earlier releases stored ranges and matched none. An upgrade alone must not let their clients in.
-    if (!added.allows() || metadata::has_acl_address_ranges(metadata_version_)) {
-      added.range = metadata::address_range::parse(one.host);
-    }
-    by_name[one.resource_name].push_back(std::move(added));
+    : authorizer(std::move(settings), image.acls, image.metadata_version()) {
+  for (const auto& [id, one] : *acls_) add_rule(one);
+}
+
+rt::task<std::shared_ptr<const authorizer>> authorizer::build(rt::world& world, config::access_settings settings,
+                                                              const metadata::image& image) {
+  constexpr std::size_t acls_per_slice = 4096;
+  std::shared_ptr<authorizer> out(new authorizer(std::move(settings), image.acls, image.metadata_version()));
+  std::size_t added = 0;
+  for (const auto& stored : *out->acls_) {
+    out->add_rule(stored.second);
+    if (++added % acls_per_slice == 0) co_await world.sleep_for(std::chrono::milliseconds(1));
   }
+  co_return std::shared_ptr<const authorizer>(std::move(out));
+}
+
+void authorizer::add_rule(const metadata::acl& one) {
+  resource_rules& of_type = rules_[static_cast<metadata::acl_resource>(one.resource_type)];
+  const bool is_prefix = static_cast<metadata::acl_pattern>(one.pattern_type) == metadata::acl_pattern::prefixed;
+  if (is_prefix) of_type.prefix_lengths.insert(one.resource_name.size());
+  rules_by_name& by_name = is_prefix ? of_type.prefixed : of_type.literal;
+  rule added{.source = &one, .address = canonical_address(one.host)};
+  // Earlier releases stored ranges and matched none. An upgrade alone must not let their clients in.
+  if (!added.allows() || metadata::has_acl_address_ranges(metadata_version_)) {
+    added.range = metadata::address_range::parse(one.host);
+  }
+  by_name[one.resource_name].push_back(std::move(added));
 }
 
 bool authorizer::rule::allows() const {

@@ -2,6 +2,7 @@
 
 #include <cstddef>
 #include <map>
+#include <memory>
 #include <optional>
 #include <set>
 #include <string>
@@ -10,6 +11,8 @@
 #include <vector>
 
 #include "core/config/access.hpp"
+#include "core/rt/task.hpp"
+#include "core/rt/world.hpp"
 #include "server/metadata/acls.hpp"
 #include "server/metadata/address_range.hpp"
 #include "server/metadata/image.hpp"
@@ -40,6 +43,11 @@ class authorizer {
   authorizer(const authorizer&) = delete;
   authorizer& operator=(const authorizer&) = delete;
 
+  /// As the constructor, but lets the core do other work between slices of many ACLs. `image` must outlive the call.
+  [[nodiscard]] static rt::task<std::shared_ptr<const authorizer>> build(rt::world& world,
+                                                                         config::access_settings settings,
+                                                                         const metadata::image& image);
+
   /// A super user may do everything. For others, an ACL that denies wins over one that allows.
   [[nodiscard]] decision decide(const access_request& asked) const;
   /// Whether the operation is allowed on at least one resource of the type (KIP-679). Ignores `asked.name`.
@@ -67,6 +75,10 @@ class authorizer {
     rules_by_name prefixed;
     std::set<std::size_t> prefix_lengths;
   };
+
+  /// Has no rules yet.
+  authorizer(config::access_settings settings, decltype(metadata::image::acls) acls, std::int16_t metadata_version);
+  void add_rule(const metadata::acl& one);
 
   config::access_settings settings_;
   /// Owns what `rules_` points to.

@@ -104,6 +104,11 @@ rt::task<void> metadata_publisher::apply(metadata::image_update update) {
   is_applying_ = true;
   const metadata::image_changes& changes = update.changes;
   co_await record(update);
+  // Before the image changes: building may suspend, and the view's image and rules must belong together.
+  if (view_.access != nullptr && !view_.access->is_current(*update.image)) {
+    auto rules = co_await authorizer::build(node_.main_world(), view_.access->settings(), *update.image);
+    view_.access = std::move(rules);
+  }
   view_.image = std::move(update.image);
   update_access();
   kraft_version_.store(metadata_->quorum().kraft_version(), std::memory_order_relaxed);
@@ -214,9 +219,8 @@ void metadata_publisher::update_access() {
   if (view_.access == nullptr) {
     auto settings = config::access_settings_of(node_.static_config());
     if (settings) view_.access = std::make_shared<const authorizer>(*std::move(settings), image);
-  } else if (!view_.access->is_current(image)) {
-    view_.access = std::make_shared<const authorizer>(view_.access->settings(), image);
   }
+  MOLDAU_ASSERT(view_.access == nullptr || view_.access->is_current(image));
 
   if (image.client_quotas->empty()) {
     view_.quotas = nullptr;

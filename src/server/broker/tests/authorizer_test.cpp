@@ -13,6 +13,7 @@
 
 #include "server/broker/access/client_address.hpp"
 #include "server/broker/access/client_quotas.hpp"
+#include "testing/sim/simulator.hpp"
 
 namespace moldau::broker {
 namespace {
@@ -186,6 +187,32 @@ TEST(QuotaUsage, ForgetsIdleClients) {
     usage.record({.per_second = 1000, .client_id = id}, 100, rt::time_point{} + i * 1s);
   }
   EXPECT_LE(usage.buckets(), 1024U);
+}
+
+TEST(AuthorizerBuild, LetsOtherWorkRunAndKeepsEveryRule) {
+  constexpr unsigned count = 5'000;
+  metadata::image image;
+  for (unsigned i = 0; i < count; ++i) {
+    const std::array<std::byte, 16> id{static_cast<std::byte>(i >> 8U), static_cast<std::byte>(i & 0xffU)};
+    image.acls.edit()[uuid(id)] = {.resource_type = std::to_underlying(metadata::acl_resource::topic),
+                                   .resource_name = std::to_string(i),
+                                   .pattern_type = std::to_underlying(acl_pattern::literal),
+                                   .principal = "User:alice",
+                                   .host = "*",
+                                   .operation = std::to_underlying(read),
+                                   .permission = std::to_underlying(acl_permission::allow)};
+  }
+  image.seal();
+  moldau::testing::sim::simulator world{1, moldau::testing::sim::calm()};
+  moldau::testing::sim::host& host = world.add_host("broker", 1);
+  const auto begun = world.now();
+  const auto rules = world.run(host, authorizer::build(host.core(), {}, image));
+  EXPECT_GE(world.now() - begun, 1ms) << "simulated time passes only while the build is suspended";
+  EXPECT_TRUE(rules->is_current(image));
+  for (unsigned i = 0; i <= count; ++i) {
+    const std::string topic = std::to_string(i);
+    ASSERT_EQ(rules->decide({"User:alice", "10.0.0.1", read, metadata::acl_resource::topic, topic}).allowed, i < count);
+  }
 }
 
 }  // namespace authorizer_tests
