@@ -8,6 +8,7 @@
 #include "core/base/assert.hpp"
 #include "core/wire/record_batch.hpp"
 #include "server/metadata/remote_log.hpp"
+#include "server/storage/sound_prefix.hpp"
 
 namespace moldau::replica {
 namespace {
@@ -402,6 +403,8 @@ rt::task<result<void>> partition::take(follower_position asked, fetched_records 
   const auto alone = co_await changing_.lock();
   if (!is_current(asked)) co_return result<void>{};
   if (got.diverging) co_return co_await part_ways(*got.diverging);
+  if (got.is_damaged) co_return co_await take_around_damage(asked, {}, {errc::corrupt_message, "its copy is damaged"});
+  has_unchecked_batches_ = false;
   if (!got.batches.empty()) {
     if (log_.log_start() == log_.log_end() && !log_.producers().has_open_transactions()) is_fresh_copy_ = true;
     if (may_miss_purged(got)) {
@@ -419,7 +422,10 @@ rt::task<result<void>> partition::take(follower_position asked, fetched_records 
       MOLDAU_CO_TRY(
           co_await shorten(log_.truncate_fully_and_start_at(first->base_offset()), "its first batch is longer"));
       if (closed_ || epoch() != asked.epoch) co_return result<void>{};
-      done = log_.append_as_follower(std::move(got.batches), asked.epoch);
+      done = log_.append_as_follower(got.batches, asked.epoch);
+    }
+    if (!done && (done.error().code == errc::corrupt_message || done.error().code == errc::offset_out_of_range)) {
+      co_return co_await take_around_damage(asked, std::move(got.batches), done.error());
     }
     MOLDAU_CO_TRY(done);
   }
@@ -437,8 +443,20 @@ rt::task<result<void>> partition::take(follower_position asked, fetched_records 
   co_return result<void>{};
 }
 
+rt::task<result<void>> partition::take_around_damage(follower_position asked, shared_bytes fetched, error why) {
+  shared_bytes sound = storage::sound_prefix(fetched, log_.log_end());
+  const bool is_own = sound.empty();
+  if (is_own) sound = co_await log_.read_set_aside();
+  if (sound.empty()) co_return std::unexpected<error>(std::move(why));
+  if (!is_current(asked)) co_return result<void>{};
+  MOLDAU_CO_TRY(log_.append_as_follower(std::move(sound), asked.epoch));
+  if (log_.log_end() == asked.fetch_from) co_return std::unexpected<error>(std::move(why));
+  has_unchecked_batches_ = is_own;
+  co_return result<void>{};
+}
+
 bool partition::needs_leader_end() const {
-  return log_.integrity() == storage::log_integrity::incomplete && position() && lag() == 0;
+  return !has_unchecked_batches_ && log_.integrity() == storage::log_integrity::incomplete && position() && lag() == 0;
 }
 
 rt::task<result<void>> partition::take_leader_end(leader_epoch asked_in, offset end) {

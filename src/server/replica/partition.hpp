@@ -62,6 +62,8 @@ struct fetched_records {
   shared_bytes batches;
   offset high_watermark = no_offset;
   offset log_start = no_offset;
+  /// The leader has found its own copy damaged at the fetch offset.
+  bool is_damaged = false;
   /// The leader's log has gone another way before the asked position.
   std::optional<storage::epoch_end> diverging;
 };
@@ -269,6 +271,9 @@ class partition final : public storage::log_listener {
   /// Call before truncating to a leader whose log shares nothing with this one from `shared_end` on.
   [[nodiscard]] result<void> check_keeps_committed(offset shared_end);
   rt::task<result<void>> save_intact();
+  /// Appends the sound batches before the leader's damage, or else this replica's own that a repair has set aside.
+  /// Returns `why` if there are none.
+  rt::task<result<void>> take_around_damage(follower_position asked, shared_bytes fetched, error why);
   rt::task<result<void>> part_ways(storage::epoch_end leaders);
   void leave();
   /// The caller holds `changing_`.
@@ -307,6 +312,8 @@ class partition final : public storage::log_listener {
   leader_epoch restart_in_ = no_leader_epoch;
   /// All records of the log came from the present leader, in one copy that began empty and hasn't caught up yet.
   bool is_fresh_copy_ = false;
+  /// The log ends with set-aside batches, whose history no fetch has compared with the leader's yet.
+  bool has_unchecked_batches_ = false;
   bool is_keeping_tombstones_ = false;
   std::unique_ptr<rt::timer> timer_;
   rt::time_point timer_at_ = rt::time_point::max();

@@ -41,6 +41,8 @@ inline constexpr std::string_view incarnations = ".moldau-incarnations";
 inline constexpr std::string_view integrity = ".moldau-integrity";
 /// In the folder of a log that has lost records while it had no other replica. It stays for good. Ours alone.
 inline constexpr std::string_view lost_records = ".moldau-lost-records";
+/// In the folder of a log that a start left closed, because it can't be read (recovery/unreadable.hpp). Ours alone.
+inline constexpr std::string_view postponed_recovery = ".moldau-postponed-recovery";
 /// In a partition's folder: its finished segments (segment_inventory.hpp). Apache Kafka and older versions don't update
 /// it when they compact, but its suffix makes them remove it when they open the log.
 inline constexpr std::string_view inventory = ".moldau-segments.deleted";

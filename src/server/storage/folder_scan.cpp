@@ -110,6 +110,8 @@ result<folder_scan> prepare_folder(rt::file_system& files, const std::string& di
       out.segments[*base].modified_ms = entry.modified_ms;
     } else if (const auto at = parse_segment_file_name(entry.name, names::snapshot)) {
       out.snapshots.push_back(*at);
+    } else if (auto kept = parse_set_aside_name(entry.name)) {
+      out.set_aside.push_back(*std::move(kept));
     }
   }
   for (const auto& entry : entries) {

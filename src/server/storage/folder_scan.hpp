@@ -10,6 +10,7 @@
 #include "moldau/core/ids.hpp"
 #include "moldau/core/result.hpp"
 #include "server/storage/segment.hpp"
+#include "server/storage/segments/set_aside.hpp"
 
 namespace moldau::storage {
 
@@ -31,6 +32,7 @@ struct folder_scan {
   std::vector<offset> snapshots;
   /// Paths of indexes that lay there without a log; they have been removed.
   std::vector<std::string> orphans;
+  std::vector<set_aside_file> set_aside;
 };
 
 /// Makes the folder if need be and puts it in order before it is loaded: what was about to be deleted goes, a

@@ -58,11 +58,15 @@ log::log(log_context context, loaded_log&& loaded)
 log::~log() = default;
 
 void log::adopt(loaded_log&& loaded) {
+  for (const auto& one : loaded.segments) one->reloaded = one->size;
   segments_.reset(std::move(loaded.segments));
   writer_.reset(loaded.log_end);
   MOLDAU_ASSERT(first_segment_base() <= loaded.log_start && loaded.log_start <= loaded.log_end);
   MOLDAU_ASSERT(loaded.epochs.entries().empty() || loaded.epochs.entries().back().start_offset <= loaded.log_end);
   gaps_ = std::move(loaded.gaps);
+  set_aside_ = std::move(loaded.set_aside);
+  restored_end_ = no_offset;
+  unrestorable_at_.reset();
   log_start_ = loaded.log_start;
   log_end_ = loaded.log_end;
   saved_ = flushed_ = loaded.saved;

@@ -1,6 +1,5 @@
 #pragma once
 
-#include <array>
 #include <atomic>
 #include <cstdint>
 #include <functional>
@@ -34,6 +33,7 @@
 #include "server/storage/segment_inventory.hpp"
 #include "server/storage/segments/deletion_queue.hpp"
 #include "server/storage/segments/segment_set.hpp"
+#include "server/storage/segments/set_aside.hpp"
 #include "server/storage/sync_group.hpp"
 #include "server/storage/tail_cache.hpp"
 #include "server/storage/txn_index.hpp"
@@ -124,6 +124,9 @@ struct read_options {
   /// Whether a read from the disk counts as a job of the `disk_scheduler`, whose turn the caller has awaited. A
   /// consumer's does. A follower's doesn't, because acknowledgements wait for its fetch.
   bool is_background = false;
+  /// Whether batches that may have come from the disk are verified first, for a reader that may not check them. The
+  /// read then ends before a damaged batch, and reports it.
+  bool verifies = false;
 };
 
 /// Batches one after another, starting with the one that holds the asked offset; the last may be cut short, as in
@@ -317,7 +320,7 @@ class log final {
   [[nodiscard]] log_integrity integrity() const { return integrity_; }
   /// Whether it has ever lost records as the only replica, so that later records may have reused their offsets.
   [[nodiscard]] bool has_lost_records() const { return has_lost_records_; }
-  /// The replica is in sync: it has every committed record again.
+  /// The replica is in sync. Records that are still set aside were never fetched again, and are left to the operator.
   void mark_intact();
   /// The same for a replica that has caught up. Returns when the note of a loss is gone from the disk.
   [[nodiscard]] rt::task<result<void>> save_intact();
@@ -337,12 +340,15 @@ class log final {
   void report_read(const result<T>& outcome, offset near) {
     if (!outcome && outcome.error().code == errc::io_error) report_unreadable(near, outcome.error());
   }
-  /// Call when a reader is given a file range, whose checksums nobody has checked here. A reader that meets a bad one
-  /// asks for the same offset again: then the range is verified in the background.
-  void verify_if_repeated(offset from, std::uint32_t max_bytes);
-  /// Removes the damaged segment and all later ones, so that they can be fetched again. Nothing may be appended until
-  /// it has returned.
+  /// Call when a reader is given a file range. If the log has been read from there or beyond before, the range is
+  /// verified in the background, at a bounded rate. That finds the bad batch of a reader that is stuck or starts again.
+  void verify_if_repeated(offset from, std::uint64_t size_bytes);
+  /// Sets the damaged segment and all later ones aside, so that they can be fetched again. Nothing may be appended
+  /// until it has returned.
   [[nodiscard]] rt::task<result<void>> discard_damaged();
+  /// Sound batches from the log end on that a repair has set aside, or none: for when the leader's copy is damaged
+  /// there. They may be of another history than the leader's, which the next fetch has to check.
+  [[nodiscard]] rt::task<shared_bytes> read_set_aside();
   /// As `truncate_fully_and_start_at`, but the log counts as incomplete until it has been fetched again.
   [[nodiscard]] rt::task<result<void>> discard_all(offset start);
 
@@ -422,8 +428,18 @@ class log final {
   /// The file work of `close_together`. Returns the logs that it has saved.
   static rt::task<std::vector<log*>> save_together(std::vector<log*> logs, const bulk_sync& bulk);
   rt::task<result<void>> reload(offset log_start);
+  /// `sets_aside` keeps the records for `read_set_aside`.
+  rt::task<result<void>> remove_all(offset start, std::vector<std::byte> producers, bool sets_aside);
+  /// A cut at a segment is a repair, and sets the records aside.
   rt::task<result<void>> cut_files(offset end, segment_set::cut_at where);
+  /// A read with `verifies` checks the ranges that begin below this position.
+  [[nodiscard]] std::uint64_t suspect_end(const segment& in) const;
   rt::task<void> verify(offset from, std::uint32_t max_bytes);
+  /// Removes the set-aside files that end at or below `end`. The caller holds `changing_`.
+  rt::task<void> remove_set_aside(offset end);
+  void remove_passed_set_aside();
+  /// Renames the set-aside files, so that nothing reads or removes them. The caller holds `changing_`.
+  rt::task<void> abandon_set_aside();
   rt::task<result<void>> save_integrity();
   /// Lists the finished segments except `leaving`, and the missing ones. The caller holds `changing_`.
   rt::task<result<void>> save_inventory(std::span<const std::shared_ptr<segment>> leaving = {});
@@ -487,8 +503,13 @@ class log final {
   bool checks_segments_ = false;
   bool is_replicated_ = false;
   std::vector<segment_gap> gaps_;
-  std::array<offset, 4> recent_reads_{no_offset, no_offset, no_offset, no_offset};
-  rt::time_point next_verification_{};
+  std::vector<set_aside_file> set_aside_;
+  /// Where the batches end that `read_set_aside` last found, and where it last found none.
+  offset restored_end_ = no_offset;
+  std::optional<offset> unrestorable_at_;
+  bool is_removing_set_aside_ = false;
+  offset furthest_read_ = no_offset;
+  rt::time_point next_verification_ = rt::time_point::min();
 
   async_mutex changing_;
   async_mutex compacting_;

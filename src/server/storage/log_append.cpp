@@ -99,6 +99,7 @@ result<append_info> log::append_as_follower(shared_bytes batches, leader_epoch n
     segments_.active().is_fetched = true;
     enqueue(batches.slice(batch->bytes()), batch->base_offset(), batch->last_offset(), batch->max_timestamp_ms());
   }
+  if (!set_aside_.empty()) remove_passed_set_aside();
   return info;
 }
 

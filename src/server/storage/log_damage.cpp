@@ -3,38 +3,30 @@
 
 #include <algorithm>
 #include <chrono>
+#include <limits>
 #include <utility>
 #include <variant>
 
-#include "server/storage/batch_walk.hpp"
 #include "server/storage/log.hpp"
 #include "server/storage/segment.hpp"
+#include "server/storage/sound_prefix.hpp"
 #include "server/storage/unreadable_logs.hpp"
 
 namespace moldau::storage {
 namespace {
 
-/// Consumers that happen to read the same offsets cost at most one extra read in this time.
-constexpr auto between_verifications = std::chrono::seconds(1);
-
-/// Checks the whole batches of a range that a reader was given; the last one may be cut short. Blocks.
-result<void> verify_range(const rt::file_range& range) {
-  batch_walk walk(*range.source, range.position, range.position + range.size_bytes);
-  offset next{0};
-  while (true) {
-    MOLDAU_TRY_ASSIGN(const auto batch, walk.next());
-    if (!batch) return {};
-    if (!batch->is_crc_ok()) return fail(errc::corrupt_message, "a batch's checksum is wrong");
-    if (batch->base_offset() < next) return fail(errc::corrupt_message, "a batch's offset is wrong");
-    next = batch->next_offset();
-  }
-}
+/// A log verifies this much a second in the background, and saves up unused time.
+constexpr std::uint64_t verified_bytes_per_second = 1U << 20U;
+constexpr auto verification_savings_max = std::chrono::seconds(16);
+/// A small range counts as this much, for its job on a worker.
+constexpr std::uint64_t verification_bytes_min = 256U << 10U;
 
 }  // namespace
 
 void log::report_damage(offset near, std::string_view why) {
   if (closed_ || (damaged_near_ && *damaged_near_ <= near)) return;
   damaged_near_ = near;
+  for (const auto& [base, one] : segments_) one->verified_to = 0;
   world_.log().error("{} is damaged at or after offset {}: {}", directory_, near.value(), why);
   if (listener_ != nullptr) listener_->on_damaged();
 }
@@ -55,15 +47,17 @@ void log::report_unreadable(offset near, const error& why) {
   report_damage(near, why.message);
 }
 
-void log::verify_if_repeated(offset from, std::uint32_t max_bytes) {
-  if (std::ranges::find(recent_reads_, from) == recent_reads_.end()) {
-    std::shift_right(recent_reads_.begin(), recent_reads_.end(), 1);
-    recent_reads_.front() = from;
+void log::verify_if_repeated(offset from, std::uint64_t size_bytes) {
+  if (from > furthest_read_) {
+    furthest_read_ = from;
     return;
   }
-  if (closed_ || damaged_near_ || world_.now() < next_verification_) return;
-  next_verification_ = world_.now() + between_verifications;
-  background_.spawn(verify(from, max_bytes));
+  const rt::time_point now = world_.now();
+  if (closed_ || damaged_near_ || now < next_verification_) return;
+  const auto cost_ms = std::max(size_bytes, verification_bytes_min) * 1000 / verified_bytes_per_second;
+  next_verification_ = std::max<rt::time_point>(next_verification_, now - verification_savings_max) +
+                       std::chrono::milliseconds(static_cast<std::int64_t>(cost_ms));
+  background_.spawn(verify(from, static_cast<std::uint32_t>(size_bytes)));
 }
 
 rt::task<void> log::verify(offset from, std::uint32_t max_bytes) {
@@ -71,13 +65,17 @@ rt::task<void> log::verify(offset from, std::uint32_t max_bytes) {
   const auto held = co_await changing_.lock();
   const auto found =
       co_await read({.from = from, .max_bytes = max_bytes, .upper_bound = written_end(), .may_hold_memory = false});
-  result<void> checked;
+  result<checked_range> checked;
   if (!found) {
     checked = std::unexpected<error>(found.error());
   } else if (!found->chunks.empty()) {
-    checked = co_await world_.offload([&] { return verify_range(std::get<rt::file_range>(found->chunks.front())); });
+    const auto& range = std::get<rt::file_range>(found->chunks.front());
+    const offset end = log_end_;
+    checked =
+        co_await world_.offload([&] { return check_batches_in(range, from, end, range.position + range.size_bytes); });
   }
   report_read(checked, from);
+  if (checked && !checked->fault.empty()) report_damage(from, checked->fault);
   if (!checked && checked.error().code == errc::corrupt_message) report_damage(from, checked.error().message);
 }
 
@@ -85,12 +83,22 @@ void log::mark_intact() {
   if (closed_ || integrity_ == log_integrity::intact) return;
   integrity_ = log_integrity::intact;
   // A failure has failed the directory. Until the note is gone, a crash only makes the replica look worse than it is.
-  background_.spawn([](log& self) -> rt::task<void> { static_cast<void>(co_await self.save_integrity()); }(*this));
+  background_.spawn([](log& self) -> rt::task<void> {
+    if (!self.set_aside_.empty()) {
+      const auto held = co_await self.changing_.lock();
+      if (self.integrity_ == log_integrity::intact) co_await self.abandon_set_aside();
+    }
+    static_cast<void>(co_await self.save_integrity());
+  }(*this));
 }
 
 rt::task<result<void>> log::save_intact() {
   integrity_ = log_integrity::intact;
-  return save_integrity();
+  if (!set_aside_.empty()) {
+    const auto held = co_await changing_.lock();
+    co_await remove_set_aside(offset(std::numeric_limits<std::int64_t>::max()));
+  }
+  co_return co_await save_integrity();
 }
 
 rt::task<result<void>> log::save_integrity() {
@@ -119,14 +127,15 @@ rt::task<result<void>> log::save_inventory(std::span<const std::shared_ptr<segme
 rt::task<result<void>> log::discard_all(offset start) {
   integrity_ = log_integrity::incomplete;
   MOLDAU_CO_TRY(co_await save_integrity());
-  co_return co_await truncate_fully_and_start_at(start);
+  const bool is_repair = !set_aside_.empty();
+  co_return co_await remove_all(start, {}, is_repair);
 }
 
 rt::task<result<void>> log::discard_damaged() {
   if (!is_damaged()) co_return result<void>{};
   integrity_ = log_integrity::incomplete;
   MOLDAU_CO_TRY(co_await save_integrity());
-  if (missing_from_) co_return co_await truncate_fully_and_start_at(*missing_from_);
+  if (missing_from_) co_return co_await remove_all(*missing_from_, {}, true);
   if (!gaps_.empty()) {
     // The leader may have dropped the tombstones for keys in the older segments of a compacted log.
     const offset before_gap = options_.cleanup_compact ? first_segment_base() : gaps_.front().bases.front() - 1;

@@ -3,8 +3,10 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <functional>
 #include <iterator>
 #include <map>
+#include <set>
 #include <tuple>
 #include <utility>
 
@@ -20,6 +22,7 @@
 #include "server/storage/log_recovery.hpp"
 #include "server/storage/manager_internal.hpp"
 #include "server/storage/parallel_jobs.hpp"
+#include "server/storage/recovery/unreadable.hpp"
 
 namespace moldau::storage {
 
@@ -54,6 +57,53 @@ result<loaded_log> load_or_cut(rt::world& world, log_open_options options, const
   options.clean_shutdown = false;
   options.recovery_point = offset(0);
   return load_log(world.files(), options, storage, now_ms, world.log());
+}
+
+struct found_on_disk {
+  result<loaded_log> log;
+  /// The error is that of a bad sector in a log without other replicas. Its directory goes on.
+  bool stays_offline = false;
+};
+
+/// As `load_or_cut`, but a bad sector costs only this log, unless the directory has too many such logs. Blocks.
+found_on_disk load_readable(rt::world& world, log_open_options options, const storage_options& storage,
+                            std::int64_t now_ms, const bulk_sync* bulk, const std::function<std::size_t()>& count_log) {
+  rt::file_system& files = world.files();
+  const auto failed = [](const error& why) { return found_on_disk{.log = std::unexpected<error>(why)}; };
+  const auto was_postponed = recovery::read_postponed_recovery(files, options);
+  if (!was_postponed) return failed(was_postponed.error());
+  auto loaded = load_or_cut(world, options, storage, now_ms, *was_postponed ? nullptr : bulk);
+  std::set<std::string> replaced;
+  while (!loaded) {
+    const auto name = recovery::find_unreadable_file(files, options.directory, loaded.error());
+    if (!name || count_log() > unreadable_logs::count_max) return failed(loaded.error());
+    // A new file that can't be read either means more than a bad sector.
+    if (!replaced.insert(*name).second) return failed(loaded.error());
+    const std::string path = rt::join_path(options.directory, *name);
+    result<void> done;
+    if (!name->ends_with(names::log)) {
+      world.log().error("{}. Check the disk. The file is removed and rebuilt", loaded.error().message);
+      done = files.remove(path);
+    } else if (options.replicated) {
+      world.log().error("{}. Check the disk. This segment and later ones are fetched again", loaded.error().message);
+      done = recovery::set_unreadable_aside(files, options.directory, *name);
+    } else {
+      if (done = recovery::note_postponed_recovery(files, options); !done) return failed(done.error());
+      return {.log = fail(errc::corrupt_message,
+                          fmt::format("{}. The partition has no other replica, so it stays offline. Stop the broker, "
+                                      "and replace {} with a backup or with a copy made by ddrescue",
+                                      loaded.error().message, path)),
+              .stays_offline = true};
+    }
+    if (!done) return failed(done.error());
+    loaded = load_or_cut(world, options, storage, now_ms, nullptr);
+  }
+  if (*was_postponed) {
+    auto removed = files.remove(rt::join_path(options.directory, names::postponed_recovery));
+    if (removed) removed = files.sync_directory(options.directory);
+    if (!removed) return failed(removed.error());
+  }
+  return {.log = std::move(loaded)};
 }
 
 }  // namespace
@@ -371,6 +421,7 @@ rt::task<result<void>> log_manager::load() {
   std::vector<found_log> futures;
   MOLDAU_CO_TRY(co_await sort_found(found, futures));
   MOLDAU_CO_TRY_ASSIGN(const bool ends_earlier, co_await open_found(std::move(found)));
+  std::erase_if(futures, [this](const found_log& one) { return unreadable_.contains(one.partition); });
   MOLDAU_CO_TRY(co_await resume_moves(std::move(futures)));
   // What is appended next must not hide below what a checkpoint says.
   if (ends_earlier || (!known_.empty() && !std::ranges::all_of(directories_, &directory_state::clean))) {
@@ -396,6 +447,7 @@ rt::task<result<bool>> log_manager::open_found(std::vector<found_log> found) {
     log_open_options options;
     std::size_t directory = 0;
     std::optional<result<loaded_log>> loaded;
+    bool stays_offline = false;
   };
   const rt::time_point begun = world_.now();
   const std::int64_t now_ms = world_.wall_ms();
@@ -441,10 +493,20 @@ rt::task<result<bool>> log_manager::open_found(std::vector<found_log> found) {
     chosen.checks_segments = true;
   }
   const auto load_one = [&](std::size_t i) -> result<void> {
-    all[i].loaded = load_or_cut(world_, all[i].options, options_.storage, now_ms, bulk[all[i].directory]);
+    opening& one = all[i];
+    const auto count_log = [&] { return directories_[one.directory]->unreadable.add(one.options.directory, begun); };
+    found_on_disk got = load_readable(world_, one.options, options_.storage, now_ms, bulk[one.directory], count_log);
+    one.loaded = std::move(got.log);
+    one.stays_offline = got.stays_offline;
     return {};
   };
   MOLDAU_CO_TRY(co_await run_in_parallel(world_, all.size(), load_one));
+  for (const opening& one : all) {
+    if (!one.stays_offline) continue;
+    world_.log().error("{}", one.loaded->error().message);
+    unreadable_.insert_or_assign(one.options.partition, one.loaded->error());
+  }
+  std::erase_if(all, [](const opening& one) { return one.stays_offline; });
   std::vector<result<void>> synced(bulk.size());
   for (std::size_t i = 0; i < bulk.size(); ++i) {
     if (bulk[i] != nullptr) synced[i] = co_await world_.offload([&] { return bulk[i]->sync(); });
@@ -521,6 +583,7 @@ rt::task<result<unsigned>> log_manager::create(std::string topic, partition_id p
     return std::tuple(is_cordoned && !is_wanted, is_stalled(i), !is_wanted, directories_[i]->log_count);
   };
   const topic_partition name{.topic = std::move(topic), .partition = partition};
+  if (const auto it = unreadable_.find(name); it != unreadable_.end()) co_return std::unexpected<error>(it->second);
   const unsigned core = core_of(id, partition, world_.core_count());
   std::set<std::size_t> without_inodes;
   std::optional<error> shortage;

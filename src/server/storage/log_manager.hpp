@@ -330,6 +330,8 @@ class log_manager {
   std::map<topic_id_partition, std::shared_ptr<move_state>> moves_;
   /// Until `start`: where logs ended of which the checkpoints tell, but no folder is there.
   offset_checkpoint missing_;
+  /// The logs without other replicas that the start couldn't read, and the error that `create` gives for each.
+  std::map<topic_partition, error> unreadable_;
   std::vector<rt::event*> ticks_;
   bool stopping_ = false;
   bool is_destroying_cores_ = false;

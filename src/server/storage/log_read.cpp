@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <optional>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -9,6 +10,7 @@
 #include "server/storage/locate.hpp"
 #include "server/storage/log.hpp"
 #include "server/storage/segment.hpp"
+#include "server/storage/sound_prefix.hpp"
 
 namespace moldau::storage {
 namespace {
@@ -30,7 +32,56 @@ result<std::optional<located_range>> locate_and_load(rt::file_system& files, con
   return range;
 }
 
+struct loaded_range {
+  std::optional<located_range> range;
+  /// Whether a page of the segment was missing from the page cache.
+  bool was_evicted = false;
+  bool is_verified = false;
+  /// Not empty if the range has been cut before a damaged batch.
+  std::string_view fault;
+};
+
+/// The whole segment counts, because the kernel reads ahead of every read. Blocks.
+result<bool> has_evicted_pages(rt::file_system& files, const locate_request& request) {
+  segment& in = *request.in;
+  if (in.log_file.get() == nullptr) MOLDAU_TRY(check_descriptors(files.open_files()));
+  MOLDAU_TRY_ASSIGN(const auto file, in.log_file.open(files, in.path(names::log), rt::open_mode::write));
+  return !file->is_resident(0, request.limit);
+}
+
+/// Loads the range. If it `verifies`, it does so unless the range begins at or above `suspect_end` in a segment that
+/// is wholly in the page cache. Blocks.
+result<loaded_range> load_and_verify(rt::file_system& files, const locate_request& request, bool verifies,
+                                     std::uint64_t suspect_end) {
+  loaded_range out;
+  if (suspect_end < request.limit) {
+    MOLDAU_TRY_ASSIGN(out.was_evicted, has_evicted_pages(files, request));
+  }
+  MOLDAU_TRY_ASSIGN(out.range, locate_and_load(files, request));
+  out.is_verified = verifies && out.range && (out.was_evicted || out.range->position < suspect_end);
+  if (!out.is_verified) return out;
+  const rt::file_range range{out.range->file, out.range->position, out.range->size};
+  MOLDAU_TRY_ASSIGN(const checked_range checked,
+                    check_batches_in(range, request.from, request.segment_end, request.limit));
+  if (checked.sound_bytes == 0 && !checked.fault.empty())
+    return fail(errc::corrupt_message, std::string(checked.fault));
+  out.range->size = checked.sound_bytes;
+  out.fault = checked.fault;
+  return out;
+}
+
+void note_loaded(segment& in, const loaded_range& loaded, std::uint64_t limit) {
+  if (loaded.was_evicted) in.reloaded = std::max(in.reloaded, limit);
+  const bool is_verified = loaded.is_verified && loaded.range;
+  in.verified_from = is_verified ? loaded.range->position : 0;
+  in.verified_to = is_verified ? loaded.range->position + loaded.range->size : 0;
+}
+
 }  // namespace
+
+std::uint64_t log::suspect_end(const segment& in) const {
+  return damaged_near_ ? in.size : std::max(in.reloaded, in.evicted);
+}
 
 result<void> log::check_range(offset from) const {
   MOLDAU_TRY(usable());
@@ -88,6 +139,9 @@ result<read_result> log::try_read(const read_options& asked) {
     read_result out;
     if (found->size == 0) return out;
     if (!found->file->is_resident(found->position, found->size)) return fail(errc::would_block);
+    const segment& in = *it->second;
+    const bool is_verified = found->position >= in.verified_from && found->position + found->size <= in.verified_to;
+    if (options.verifies && found->position < suspect_end(in) && !is_verified) return fail(errc::would_block);
     out.size_bytes = found->size;
     out.chunks.emplace_back(rt::file_range{std::move(found->file), found->position, found->size});
     return out;
@@ -114,7 +168,9 @@ rt::task<result<read_result>> log::read(read_options asked) {
     }
     const locate_request request = prepare(options, in);
     const rt::time_point begun = world_.now();
-    auto found = co_await world_.offload([&] { return locate_and_load(world_.files(), request); });
+    const std::uint64_t suspect = suspect_end(*in);
+    auto found =
+        co_await world_.offload([&] { return load_and_verify(world_.files(), request, asked.verifies, suspect); });
     report_read(found, options.from);
     if (scheduler_ != nullptr && asked.is_background) scheduler_->note_job(begun, world_.now());
     // The segment was deleted or compacted meanwhile, so its name may have led to no file, or to the compacted one.
@@ -122,16 +178,20 @@ rt::task<result<read_result>> log::read(read_options asked) {
     if (!found) {
       MOLDAU_CO_TRY(usable());
       // Damage is the same error whether the file was in the page cache or not.
-      if (found.error().code == errc::corrupt_message) co_return std::unexpected<error>(found.error());
+      if (found.error().code == errc::corrupt_message) {
+        if (asked.verifies) report_damage(options.from, found.error().message);
+        co_return std::unexpected<error>(found.error());
+      }
       if (found.error().code == errc::io_error) co_return fail(errc::corrupt_message, found.error().message);
       co_return std::unexpected<error>(read_failure(world_, found.error()));
     }
+    if (!found->fault.empty()) report_damage(options.from, found->fault);
+    note_loaded(*in, *found, request.limit);
     read_result out;
-    if (*found) {
-      out.size_bytes = (*found)->size;
-      if (out.size_bytes > 0) {
-        out.chunks.emplace_back(rt::file_range{std::move((*found)->file), (*found)->position, (*found)->size});
-      }
+    if (auto& range = found->range) {
+      out.size_bytes = range->size;
+      if (out.size_bytes > 0)
+        out.chunks.emplace_back(rt::file_range{std::move(range->file), range->position, range->size});
       co_return out;
     }
     if (request.segment_end >= options.upper_bound) co_return out;

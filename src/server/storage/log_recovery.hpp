@@ -46,6 +46,7 @@ struct loaded_log {
   /// The offset at which the log should start, if its oldest segments are missing.
   std::optional<offset> missing_from;
   std::vector<segment_gap> gaps;
+  std::vector<set_aside_file> set_aside;
   bool checks_segments = false;
   bool replicated = false;
 };

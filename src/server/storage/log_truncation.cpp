@@ -2,6 +2,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <limits>
 #include <utility>
 
 #include "core/base/assert.hpp"
@@ -84,12 +85,21 @@ rt::task<result<void>> log::cut_files(offset end, segment_set::cut_at where) {
   }
   // Journal rules 1 and 4: the marker goes before a truncation.
   MOLDAU_ASSERT(!writer_.marker().exists());
-  const auto done = co_await world_.offload([&] { return apply_cut(world_.files(), cut, lowers_start); });
+  const bool is_repair = where == segment_set::cut_at::segment;
+  const bool has_restored_beyond = restored_end_ > cut.end;
+  // The leader has rejected restored batches. They and their successors are of another history.
+  if (!is_repair && has_restored_beyond) co_await remove_set_aside(offset(std::numeric_limits<std::int64_t>::max()));
+  const auto set_aside_to = is_repair ? std::optional(log_end_) : std::nullopt;
+  const auto done = co_await world_.offload([&] { return apply_cut(world_.files(), cut, lowers_start, set_aside_to); });
   if (!done) co_return std::unexpected<error>(fail_directory(done.error()));
   co_return co_await reload(std::min(log_start_, cut.end));
 }
 
 rt::task<result<void>> log::truncate_fully_and_start_at(offset start, std::vector<std::byte> producers) {
+  return remove_all(start, std::move(producers), false);
+}
+
+rt::task<result<void>> log::remove_all(offset start, std::vector<std::byte> producers, bool sets_aside) {
   MOLDAU_CO_TRY(usable());
   const auto held = co_await changing_.lock();
   MOLDAU_CO_TRY(co_await writer_.leave_journal());
@@ -98,8 +108,9 @@ rt::task<result<void>> log::truncate_fully_and_start_at(offset start, std::vecto
   MOLDAU_ASSERT(!writer_.marker().exists());
   segments_.discard_rolled();
   const segment_list all = segments_.list();
-  const auto done =
-      co_await world_.offload([&] { return remove_all_segments(world_.files(), directory_, all, start, producers); });
+  const auto set_aside_to = sets_aside ? std::optional(log_end_) : std::nullopt;
+  const auto done = co_await world_.offload(
+      [&] { return remove_all_segments(world_.files(), directory_, all, start, producers, set_aside_to); });
   if (!done) co_return std::unexpected<error>(fail_directory(done.error()));
   // The reload raises it. Until then readers see the old records, which may never have been committed.
   high_watermark_ = std::min(high_watermark_, start);

@@ -71,6 +71,11 @@ class segment {
   bool has_readers = false;
   /// Syncs have evicted the bytes below from the page cache, or are about to.
   std::uint64_t evicted = 0;
+  /// The page cache may have got the bytes below from the disk, and not from this process's writes.
+  std::uint64_t reloaded = 0;
+  /// The positions between which a read has last verified the batches.
+  std::uint64_t verified_from = 0;
+  std::uint64_t verified_to = 0;
 
   /// The largest timestamp and its batch's last offset; unknown in a segment that was only listed so far.
   std::optional<time_position> largest_time;

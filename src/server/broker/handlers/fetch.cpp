@@ -474,6 +474,8 @@ rt::task<void> fetch_call::read(shard& there, fetched_partition& one, std::uint6
     }
     wanted.from = std::max(wanted.from, log.log_start());
   }
+  // librdkafka checks no checksums by default.
+  wanted.verifies = !is_from_follower();
   auto records = log.try_read(wanted);
   // Even for cached pages, sendfile may wait for a stalled disk: it starts the read-ahead, and XFS locks the file.
   const bool is_in_file =
@@ -520,8 +522,9 @@ rt::task<void> fetch_call::read(shard& there, fetched_partition& one, std::uint6
     one.log_start = start_of(*partition);
     if (one.error == errc::corrupt_message) {
       log.report_damage(one.fetch_offset, records.error().message);
-      // Another replica takes over soon, so the consumer should retry instead of failing.
-      if (partition->state().in_sync.size() > 1) one.error = errc::not_leader_or_follower;
+      // Another replica takes over soon, so the consumer should retry instead of failing. A follower may have
+      // set its own copy aside.
+      if (!is_from_follower() && partition->state().in_sync.size() > 1) one.error = errc::not_leader_or_follower;
     }
     co_return;
   }
@@ -529,7 +532,7 @@ rt::task<void> fetch_call::read(shard& there, fetched_partition& one, std::uint6
   if (one.is_throttled) throttled_bytes_ += static_cast<std::int64_t>(one.records.size_bytes);
   if (is_first_read_ && !std::exchange(one.was_read, true) && !one.records.chunks.empty() &&
       std::holds_alternative<rt::file_range>(one.records.chunks.front())) {
-    log.verify_if_repeated(one.fetch_offset, wanted.max_bytes);
+    log.verify_if_repeated(one.fetch_offset, one.records.size_bytes);
   }
   if (one.records.size_bytes < min_bytes_ && has_more(log, one, wanted.max_bytes)) one.has_more = true;
   if (level_ == replica::isolation::read_committed) {

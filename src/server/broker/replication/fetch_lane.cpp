@@ -536,7 +536,8 @@ rt::task<void> fetch_lane::take_one(topic_id_partition id, replica::follower_pos
   const offset committed = got.high_watermark;
   result<void> done;
   bool is_appended = false;
-  if (error == errc::none) {
+  got.is_damaged = error == errc::corrupt_message;
+  if (error == errc::none || got.is_damaged) {
     const bool is_new = !got.batches.empty();
     followed& one = partitions_.at(id);
     if (is_new && is_throttled(one)) shard_.owner().throttle().follower.charge(got.batches.size());

@@ -306,7 +306,8 @@ rt::task<bool> partition_roles::create_log(const metadata::topic& topic, const m
   }
   postponed_.erase(key);
   // A file system may not tell "orders" from "Orders". Whoever stopped for that would stop at every start.
-  if (!made && made.error().code == errc::inconsistent_topic_id) {
+  // The same goes for a log with a bad sector.
+  if (!made && (made.error().code == errc::inconsistent_topic_id || made.error().code == errc::corrupt_message)) {
     node_.log().error("{}-{} can't be served: {}", topic.name, partition.id.value(), made.error().message);
   } else if (!made) {
     life_.fail_node(made.error());

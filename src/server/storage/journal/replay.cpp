@@ -27,6 +27,14 @@ result<bool> read_entry(rt::file& from, std::uint64_t position, const journal_en
   return size == into.size() && bytes::crc32c(into) == entry.checksum;
 }
 
+/// Bytes on a bad sector count as missing, since the journal has them. A second read confirms the sector's failure.
+result<bool> read_from_segment(rt::file& segment, const journal_entry& entry, std::vector<std::byte>& into) {
+  auto found = read_entry(segment, entry.segment_position, entry, into);
+  if (found || found.error().code != errc::io_error) return found;
+  if (read_entry(segment, entry.segment_position, entry, into)) return found;
+  return false;
+}
+
 /// `entries` are those of the folder's marker, oldest first.
 result<replayed_folder> replay_folder(rt::file_system& files, const marked_folder& folder, rt::file& lane,
                                       std::span<const journal_entry> entries, replay_mode mode,
@@ -49,7 +57,7 @@ result<replayed_folder> replay_folder(rt::file_system& files, const marked_folde
       out.integrity = log_integrity::incomplete;
       break;
     }
-    MOLDAU_TRY_ASSIGN(const bool is_in_segment, read_entry(*segment, entry.segment_position, entry, content));
+    MOLDAU_TRY_ASSIGN(const bool is_in_segment, read_from_segment(*segment, entry, content));
     if (!is_in_segment) {
       MOLDAU_TRY_ASSIGN(const bool is_whole, read_entry(lane, entry.journal_position, entry, content));
       if (!is_whole) {

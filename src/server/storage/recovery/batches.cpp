@@ -127,14 +127,16 @@ result<std::optional<offset>> find_base_offset(const recovery_state& state, cons
   return can_be ? std::optional(says) : std::nullopt;
 }
 
-/// Only the end of the last segment can be an unfinished write, and only after a crash.
-result<void> note_cut(recovery_state& state, std::size_t index, rt::file& file, std::uint64_t position) {
-  if (!state.options.replicated) return {};
+/// Notes the loss in a replicated log, and returns whether other replicas have to repair it. Only the end of the last
+/// segment can be an unfinished write, and only after a crash.
+result<bool> note_cut(recovery_state& state, std::size_t index, rt::file& file, std::uint64_t position) {
+  if (!state.options.replicated) return false;
   bool is_torn = !state.options.clean_shutdown && index + 1 == state.out.segments.size();
   if (is_torn) {
     MOLDAU_TRY_ASSIGN(is_torn, looks_torn(file, position, state.out.segments[index]->size));
   }
-  return note_loss(state, is_torn ? log_integrity::torn : log_integrity::incomplete);
+  MOLDAU_TRY(note_loss(state, is_torn ? log_integrity::torn : log_integrity::incomplete));
+  return !is_torn;
 }
 
 /// Loads the part of a segment below `known`. Returns the position at which the check of its batches begins.
@@ -231,9 +233,16 @@ result<void> cut_tail(recovery_state& state, std::size_t index, rt::file& file, 
                     state.options.must_reach.value()));
   }
   state.log.warn("{} is cut from {} to {} bytes: {}", one.path(names::log), one.size, valid.end, valid.fault);
-  MOLDAU_TRY(note_cut(state, index, file, valid.end));
+  MOLDAU_TRY_ASSIGN(const bool is_damaged, note_cut(state, index, file, valid.end));
+  // The metadata log has no `checks_segments`: its quorum repairs it.
+  const bool sets_aside = is_damaged && state.options.checks_segments;
+  if (sets_aside) {
+    const offset end = index + 1 < state.out.segments.size() ? state.out.segments[index + 1]->base : no_end;
+    MOLDAU_TRY(set_tail_aside(state.files, state.out.directory, file, valid.end, state.out.log_end, end));
+    state.has_set_aside = true;
+  }
   // The later segments go first, or a power cut would leave a log with a gap.
-  MOLDAU_TRY(drop_segments(state, index + 1));
+  MOLDAU_TRY(drop_segments(state, index + 1, sets_aside));
   MOLDAU_ASSERT(&one == state.out.segments.back().get());
   MOLDAU_TRY(file.truncate(valid.end));
   state.out.truncated_bytes += one.size - valid.end;

@@ -131,12 +131,29 @@ result<void> start_empty(recovery_state& state, offset at) {
   return {};
 }
 
-result<void> drop_segments(recovery_state& state, std::size_t from) {
-  for (; state.out.segments.size() > from; state.out.segments.pop_back()) {
+result<void> drop_segments(recovery_state& state, std::size_t from, bool sets_aside) {
+  for (offset end = no_end; state.out.segments.size() > from; state.out.segments.pop_back()) {
     const segment& last = *state.out.segments.back();
-    state.log.warn("{} is removed, since the segment before it is cut", last.path(names::log));
+    state.log.warn("{} is {}, since the segment before it is cut", last.path(names::log),
+                   sets_aside ? "set aside" : "removed");
+    if (sets_aside) {
+      MOLDAU_TRY(set_segment_aside(state.files, state.out.directory, last.base, std::exchange(end, last.base)));
+      continue;
+    }
     MOLDAU_TRY(take_segment_away(state.files, state.out.directory, last.base,
                                  [&](const std::string& path) { return state.files.remove(path); }));
+  }
+  return {};
+}
+
+result<void> list_set_aside(recovery_state& state) {
+  if (!state.has_set_aside) {
+    state.out.set_aside = state.scan.set_aside;
+    return {};
+  }
+  MOLDAU_TRY_ASSIGN(const auto entries, state.files.list(state.out.directory));
+  for (const rt::directory_entry& entry : entries) {
+    if (auto kept = parse_set_aside_name(entry.name)) state.out.set_aside.push_back(*std::move(kept));
   }
   return {};
 }

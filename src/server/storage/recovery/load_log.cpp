@@ -127,6 +127,7 @@ result<void> run_steps(recovery_state& state) {
   if (state.options.checks_segments) MOLDAU_TRY(check_inventory(state));
   MOLDAU_TRY(check_epochs(state));
   MOLDAU_TRY(save_epochs(state));
+  MOLDAU_TRY(list_set_aside(state));
   return remove_stale_snapshots(state);
 }
 

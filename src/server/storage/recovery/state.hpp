@@ -45,6 +45,8 @@ struct recovery_state {
   std::optional<offset> checked_from;
   /// None of the records on the disk count.
   bool starts_anew = false;
+  /// `scan` lacks the files that this recovery has set aside.
+  bool has_set_aside = false;
   /// The leader epochs' file as it was found.
   std::string epochs_text;
   bool are_epochs_wrong = false;

@@ -24,8 +24,11 @@ void list_segments(recovery_state& state);
 [[nodiscard]] result<void> note_loss(recovery_state& state, log_integrity found);
 /// Creates the only segment of an empty log.
 [[nodiscard]] result<void> start_empty(recovery_state& state, offset at);
-/// Removes the segments from that index on: the newest first, each durably before the one below it.
-[[nodiscard]] result<void> drop_segments(recovery_state& state, std::size_t from);
+/// Removes the segments from that index on: the newest first, each durably before the one below it. With
+/// `sets_aside`, their records are kept for the repair.
+[[nodiscard]] result<void> drop_segments(recovery_state& state, std::size_t from, bool sets_aside = false);
+/// Lists the records that are set aside, for the open log.
+[[nodiscard]] result<void> list_set_aside(recovery_state& state);
 
 // epochs.cpp
 

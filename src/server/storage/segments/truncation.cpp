@@ -5,11 +5,13 @@
 #include <optional>
 #include <vector>
 
+#include "core/base/assert.hpp"
 #include "server/storage/batch_walk.hpp"
 #include "server/storage/file_names.hpp"
 #include "server/storage/folder_scan.hpp"
 #include "server/storage/locate.hpp"
 #include "server/storage/segment.hpp"
+#include "server/storage/segments/set_aside.hpp"
 
 namespace moldau::storage {
 namespace {
@@ -42,12 +44,26 @@ result<void> cut_segment(rt::file_system& files, segment& in, offset end) {
 }
 
 /// Removes whole segments, each durably before the next lower one, so that a power cut leaves no gap. Blocks.
-result<void> remove_from_the_top(rt::file_system& files, const segment_list& all) {
+result<void> remove_from_the_top(rt::file_system& files, const segment_list& all, std::optional<offset> set_aside_to) {
   for (auto one = all.rbegin(); one != all.rend(); ++one) {
-    MOLDAU_TRY(take_segment_away(files, (*one)->directory(), (*one)->base,
+    const segment& gone = **one;
+    if (set_aside_to && gone.size > 0) {
+      MOLDAU_TRY(set_segment_aside(files, gone.directory(), gone.base, *set_aside_to));
+      set_aside_to = gone.base;
+      continue;
+    }
+    MOLDAU_TRY(take_segment_away(files, gone.directory(), gone.base,
                                  [&](const std::string& path) { return files.remove(path); }));
   }
   return {};
+}
+
+/// Sets a segment's records aside, and gives it an empty `.log` file.
+result<void> replace_log_file(rt::file_system& files, const segment& in, offset end) {
+  MOLDAU_TRY(set_log_file_aside(files, in.directory(), in.base, end));
+  MOLDAU_TRY(files.sync_directory(in.directory()));
+  MOLDAU_TRY(files.open(in.path(names::log), rt::open_mode::create));
+  return files.sync_directory(in.directory());
 }
 
 result<void> remove_snapshots_above(rt::file_system& files, const std::string& directory, offset end) {
@@ -81,21 +97,28 @@ result<void> check_cut(rt::file_system& files, const segment_set::cut& cut) {
   return {};
 }
 
-result<void> apply_cut(rt::file_system& files, const segment_set::cut& cut, bool lowers_start) {
+result<void> apply_cut(rt::file_system& files, const segment_set::cut& cut, bool lowers_start,
+                       std::optional<offset> set_aside_to) {
+  MOLDAU_ASSERT(!set_aside_to || cut.end == cut.last->base);
   const std::string& directory = cut.last->directory();
   // The summary and the snapshots go first, or they would tell a later start of batches that are gone.
   if (lowers_start) MOLDAU_TRY(remove_files(files, {rt::join_path(directory, names::summary)}));
   MOLDAU_TRY(remove_snapshots_above(files, directory, cut.end));
   MOLDAU_TRY(files.sync_directory(directory));
-  MOLDAU_TRY(remove_from_the_top(files, cut.removed));
+  MOLDAU_TRY(remove_from_the_top(files, cut.removed, set_aside_to));
+  if (set_aside_to && cut.last->size > 0) {
+    MOLDAU_TRY(replace_log_file(files, *cut.last, cut.last_end));
+    return write_indexes(files, *cut.last, {});
+  }
   return cut_segment(files, *cut.last, cut.end);
 }
 
 result<void> remove_all_segments(rt::file_system& files, const std::string& directory, const segment_list& all,
-                                 offset start, std::span<const std::byte> producers) {
+                                 offset start, std::span<const std::byte> producers,
+                                 std::optional<offset> set_aside_to) {
   MOLDAU_TRY(
       remove_files(files, {rt::join_path(directory, names::leader_epochs), rt::join_path(directory, names::summary)}));
-  MOLDAU_TRY(remove_from_the_top(files, all));
+  MOLDAU_TRY(remove_from_the_top(files, all, set_aside_to));
   MOLDAU_TRY(remove_snapshots_above(files, directory, no_offset));
   if (!producers.empty()) {
     // The snapshot comes first: after a crash, a segment at `start` must not be found without it.

@@ -163,7 +163,7 @@ TEST_F(damaged_log, VerifiesARangeThatIsReadTwiceAndDiscardsItsSegment) {
   ASSERT_TRUE(rig.host.disk().corrupt(second, size_of(second) - 2));
   ASSERT_TRUE(rig.open());
   const auto read_at = [&](offset from) {
-    rig.host.core().post([&] { rig.log->verify_if_repeated(from, 1U << 20U); });
+    rig.host.core().post([&] { rig.log->verify_if_repeated(from, 1000); });
     rig.simulator.run_for(std::chrono::seconds(2));
   };
   for (const offset from : {offset(0), offset(0), base + 1}) read_at(from);
