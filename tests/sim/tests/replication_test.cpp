@@ -93,9 +93,12 @@ class ReplicatedCluster : public ::testing::Test {
     sim::disk& disk = process(broker).host().disk();
     ASSERT_TRUE(disk.corrupt(path, disk.content_of(path)->size() / 2 + 80));
   }
-  void expect_all_records_everywhere() {
+  void expect_all_in_sync() {
     ASSERT_TRUE(brokers_->all_ready());
     ASSERT_TRUE(brokers_->live_until([&] { return brokers_->find_gap().empty(); }, 1min)) << brokers_->find_gap();
+  }
+  void expect_all_records_everywhere() {
+    ASSERT_NO_FATAL_FAILURE(expect_all_in_sync());
     brokers_->check_replicas("t", 1);
     for (std::size_t broker = 0; broker < 3; ++broker) EXPECT_EQ(replica_on(broker)->high_watermark(), offset(records));
   }
@@ -545,6 +548,33 @@ TEST_F(ReplicatedCluster, ALeaderWhoseFollowerTripsOverDamageHandsOverAndRepairs
   EXPECT_TRUE(brokers_->live_until([&] { return !leads(0); }, 1min));
   expect_all_records_everywhere();
   EXPECT_TRUE(said(0, "is damaged at or after offset 0"));
+}
+
+TEST_F(ReplicatedCluster, AWrongByteInAnotherBatchOfEachReplicaCostsNoRecord) {
+  start();
+  const auto segment_of = [&](std::size_t broker) { return operator_->segments(node(broker), "t-0").front(); };
+  const std::string intact = process(0).host().disk().content_of(segment_of(0)).value();
+  for (std::size_t broker = 0; broker < 3; ++broker) {
+    stop(broker);
+    const std::size_t batch = 3 + 6 * broker;
+    ASSERT_TRUE(process(broker).host().disk().corrupt(segment_of(broker), batch * (intact.size() / records) + 100));
+    expect_all_in_sync();
+  }
+  for (std::size_t broker = 0; broker < 3; ++broker) {
+    const std::string path = segment_of(broker);
+    storage::log_manager& logs = process(broker).node()->logs();
+    const topic_id_partition id = replica_on(broker)->id();
+    const unsigned core = logs.logs().at(id).core;
+    const storage::read_options as_consumer{.from = offset(0), .upper_bound = offset(records), .verifies = true};
+    static_cast<void>(world_.run(process(broker).host(), logs.find(core, id)->read(as_consumer), core));
+    const auto is_repaired = [&] {
+      return process(broker).host().disk().content_of(path) == intact &&
+             replica_on(broker)->log().integrity() == storage::log_integrity::intact;
+    };
+    ASSERT_TRUE(brokers_->live_until([&] { return said(broker, "is fetched again") && is_repaired(); }, 1min));
+    expect_all_in_sync();
+  }
+  expect_all_records_everywhere();
 }
 
 TEST_F(ReplicatedCluster, FollowersAreQuietAndKeepFewSessionsAfterTopicsCameAndWent) {
