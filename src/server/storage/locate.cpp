@@ -102,6 +102,8 @@ result<std::optional<located_range>> locate(rt::file_system& files, const locate
   }
   MOLDAU_TRY_ASSIGN(const auto first, seek_whole_batch(*file, how, floor.position, request.limit, request.from));
   if (!first) return std::nullopt;
+  // Otherwise a base offset that is too high would look like the end of what the reader may see.
+  if (first->last >= request.segment_end) return fail(errc::corrupt_message, "a batch's offset is wrong");
   located_range out{.file = file, .position = first->position, .size = 0};
   if (first->last >= request.upper) return out;
 
