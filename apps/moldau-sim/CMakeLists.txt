@@ -10,7 +10,7 @@ set(broker_scenarios storm power_cuts kills failing_disk network unflushed trims
     share_defaults share_turns)
 set(client_scenarios client_changes client_storm client_kills client_network client_calm)
 set(cluster_scenarios three_calm three_brokers five_brokers absences operations rollbacks moves disks tiering
-    overload)
+    overload handovers)
 foreach(part broker client cluster)
   foreach(scenario IN LISTS ${part}_scenarios)
     moldau_test(sim.${scenario} PART ${part} KIND sim COMMAND moldau-sim run ${scenario})

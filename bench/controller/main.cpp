@@ -102,7 +102,8 @@ class controller_bench {
     request.broker_epoch = image_.find_broker(id)->epoch;
     request.current_metadata_offset = end_;
     request.want_fence = want_fence;
-    return controller_->heartbeat(request, 0).records;
+    wire::arena arena;
+    return controller_->heartbeat(request, 0, arena).records;
   }
   void add_topic(const std::string& name, std::int32_t partitions) {
     wire::protocol::create_topics_request request;

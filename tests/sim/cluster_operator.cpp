@@ -43,6 +43,9 @@ namespace {
 
 constexpr std::uint16_t client_port = 9092;
 constexpr std::int32_t operator_timeout_ms = 5'000;
+constexpr rt::duration request_timeout = std::chrono::seconds(10);
+/// The response waits for the leader's handover.
+constexpr rt::duration preferred_election_timeout = std::chrono::seconds(30);
 
 broker_id id_of_node(std::size_t node) {
   return broker_id(static_cast<std::int32_t>(node + 1));
@@ -51,8 +54,8 @@ broker_id id_of_node(std::size_t node) {
 /// One request over a connection of its own; `code_of` picks the error from the response.
 template <typename Response, typename Request, typename CodeOf>
 rt::task<errc> ask_once(rt::world& world, rt::endpoint to, verdict& out, const Request& request, std::int16_t version,
-                        CodeOf code_of) {
-  session connection("operator", world, std::move(to), out);
+                        CodeOf code_of, rt::duration timeout = request_timeout) {
+  session connection("operator", world, std::move(to), out, timeout);
   if (const auto made = co_await connection.connect(); !made) co_return made.error().code;
   const auto got = co_await connection.call<Response>(request, version);
   co_return got ? code_of(got->message) : got.error().code;
@@ -180,13 +183,14 @@ rt::task<errc> cluster_operator::raise_kraft_version() {
                                                                         [](const auto& got) { return got.error_code; });
 }
 
-rt::task<errc> cluster_operator::elect_uncleanly(std::string topic) {
+rt::task<errc> cluster_operator::elect(std::string topic, std::int8_t type) {
   wire::protocol::elect_leaders_request request;
-  request.election_type = 1;
+  request.election_type = type;
   request.topic_partitions.emplace().push_back({.topic = topic, .partitions = {partition_id(0)}});
   co_return co_await ask_once<wire::protocol::elect_leaders_response>(
       host_.core(), any_broker(), out_, request, 2,
-      [](const auto& got) { return got.replica_election_results.at(0).partition_result.at(0).error_code; });
+      [](const auto& got) { return got.replica_election_results.at(0).partition_result.at(0).error_code; },
+      type == 0 ? preferred_election_timeout : request_timeout);
 }
 
 void cluster_operator::wipe(std::size_t node) {

@@ -46,7 +46,8 @@ class cluster_operator {
                                           std::optional<std::string> value);
   [[nodiscard]] rt::task<errc> unregister(std::size_t node);
   [[nodiscard]] rt::task<errc> raise_kraft_version();
-  [[nodiscard]] rt::task<errc> elect_uncleanly(std::string topic);
+  [[nodiscard]] rt::task<errc> elect_uncleanly(std::string topic) { return elect(std::move(topic), 1); }
+  [[nodiscard]] rt::task<errc> elect_preferred(std::string topic) { return elect(std::move(topic), 0); }
 
   // The node mustn't run.
   void wipe(std::size_t node);
@@ -61,6 +62,7 @@ class cluster_operator {
   [[nodiscard]] bool has_metadata_snapshot(std::size_t node);
 
  private:
+  [[nodiscard]] rt::task<errc> elect(std::string topic, std::int8_t type);
   bool flip_bit_above(std::size_t node, const std::string& partition, offset checked_from);
   /// The address of a random broker that serves clients.
   [[nodiscard]] rt::endpoint any_broker();

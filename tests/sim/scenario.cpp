@@ -5,6 +5,7 @@
 #include "tests/sim/absence_run.hpp"
 #include "tests/sim/changing_rollback.hpp"
 #include "tests/sim/changing_run.hpp"
+#include "tests/sim/handover_run.hpp"
 #include "tests/sim/overload_run.hpp"
 #include "tests/sim/replicated_run.hpp"
 #include "tests/sim/share_run.hpp"
@@ -174,6 +175,11 @@ const std::vector<scenario>& all_scenarios() {
        .strikes = 3,
        .settings = [](std::uint64_t seed) { return seed % 3 == 0 ? sim::rough(seed) : sim::calm(); },
        .own_run = run_rollback},
+      {.name = "handovers",
+       .about = "planned changes of leader beside slow disks lose no record that was acknowledged with acks=1",
+       .faults = {},
+       .settings = [](std::uint64_t) { return sim::calm(); },
+       .own_run = run_handovers},
       {.name = "overload",
        .about = "producers offer more than the disks take, with each value of acks and with log.flush.ack=false",
        .faults = {},

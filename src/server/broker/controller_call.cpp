@@ -1,5 +1,7 @@
 #include "server/broker/controller_call.hpp"
 
+#include <chrono>
+
 namespace moldau::broker {
 
 rt::task<answer> run_on_controller(shard& at, request& what, std::unique_ptr<controller_request> steps, bool waits) {
@@ -8,6 +10,11 @@ rt::task<answer> run_on_controller(shard& at, request& what, std::unique_ptr<con
     metadata_service& metadata = at.control().metadata();
     MOLDAU_CO_TRY(steps->act(metadata, what.api_version));
     if (waits) MOLDAU_CO_TRY(co_await metadata.await_own_records());
+    rt::world& world = at.owner().main_world();
+    while (waits && !steps->settle(*metadata.image(), world.now())) {
+      if (!metadata.leads()) co_return fail(errc::not_controller, "this node isn't the active controller any more");
+      co_await world.sleep_for(std::chrono::milliseconds(10));
+    }
     co_return result<void>();
   });
   if (done) co_return answer_with(at, what, steps->encode(what));

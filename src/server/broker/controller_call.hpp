@@ -35,6 +35,8 @@ class controller_request {
   virtual ~controller_request() = default;
   /// On core 0. Errors: as `metadata_service::tell`.
   [[nodiscard]] virtual result<void> act(metadata_service& metadata, std::int16_t version) = 0;
+  /// On core 0, again and again once the records are applied. The response waits until it returns true.
+  [[nodiscard]] virtual bool settle(const metadata::image& /*applied*/, rt::time_point /*now*/) { return true; }
   /// On the request's core, after `act` has succeeded.
   [[nodiscard]] virtual result<response> encode(const request& to) = 0;
 };

@@ -191,6 +191,18 @@ void shard::end_deposed_leads(const metadata::image_changes& changes) {
   }
 }
 
+void shard::end_lead(const topic_id_partition& id, leader_epoch epoch) {
+  replica::partition* found = find_partition(id);
+  if (found == nullptr || !found->leads() || found->epoch() > epoch) return;
+  const replica::partition::use partition(*found);
+  close_coordinators(*partition);
+  partition->resign();
+}
+
+void shard::begin_leaving() {
+  around_->is_leaving = true;
+}
+
 void shard::watch_followers() {
   if (stopping_) return;
   laggards_timer_ = world_.post_at(world_.now() + around_->lag_max / 2, [this] {

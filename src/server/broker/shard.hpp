@@ -153,6 +153,10 @@ class shard final : public request_handler {
   void note_client(const request& what);
   /// A planned stop keeps connections open until then, so that clients hear where to go before they are cut off.
   [[nodiscard]] rt::time_point clients_expected_until() const { return clients_expected_until_; }
+  /// The broker stops: its leads take no more records with acks=1.
+  void begin_leaving();
+  /// The controller has ended that lead, though this broker's metadata doesn't show it yet.
+  void end_lead(const topic_id_partition& id, leader_epoch epoch);
   /// The broker has handed over its partitions: consumers are sent to the new leaders.
   void send_readers_away();
   /// Answers what is in flight, then closes the connections; those still there at `deadline` are cut.

@@ -35,6 +35,7 @@
 #include "core/wire/metadata/user_scram_credential_record.hpp"
 #include "core/wire/metadata/zk_migration_state_record.hpp"
 #include "core/wire/reader.hpp"
+#include "server/metadata/handover.hpp"
 #include "server/metadata/reassignment.hpp"
 #include "server/metadata/records.hpp"
 #include "server/metadata/remote_log.hpp"
@@ -183,6 +184,7 @@ class applier {
     to->leader_epoch = r.leader_epoch;
     to->partition_epoch = r.partition_epoch;
     if (to->recovering) to->unclean_epoch = r.leader_epoch;
+    to->is_handing_over = std::ranges::contains(r.unknown_tags, handover_tag, &wire::unknown_tag::tag);
     for (const wire::unknown_tag& field : r.unknown_tags) {
       if (field.tag != unclean_epoch_tag || field.data.size() != sizeof(std::int32_t)) continue;
       to->unclean_epoch = leader_epoch(bytes::load_be<std::int32_t>(field.data.data()));
@@ -229,6 +231,7 @@ class applier {
       ++to->leader_epoch;
       if (to->recovering && r.leader != no_broker) to->unclean_epoch = to->leader_epoch;
     }
+    to->is_handing_over = std::ranges::contains(r.unknown_tags, handover_tag, &wire::unknown_tag::tag);
     ++to->partition_epoch;
     return set_partition(r.topic_id, std::move(to));
   }

@@ -14,6 +14,7 @@
 #include "moldau/core/bytes.hpp"
 #include "moldau/core/ids.hpp"
 #include "moldau/core/result.hpp"
+#include "server/metadata/disk_report.hpp"
 #include "server/metadata/image.hpp"
 #include "server/metadata/partition_index.hpp"
 #include "server/metadata/quotas.hpp"
@@ -160,6 +161,8 @@ class controller {
   void deactivate();
   /// The quorum has written something of its own, and the log ends at `end` now.
   void skip_to(offset end) { next_offset_ = end; }
+  /// The records below `end` are committed.
+  void note_committed(offset end) { committed_end_ = end; }
 
   /// What time brings: brokers whose session ran out are fenced, preferred leaders return
   /// (`auto.leader.rebalance.enable`), and a NoOpRecord says that the log is alive. Call at `next_poll_ms` or later.
@@ -199,7 +202,7 @@ class controller {
   [[nodiscard]] outcome<wire::protocol::broker_registration_response> register_broker(
       const wire::protocol::broker_registration_request& request, std::int64_t now_ms);
   [[nodiscard]] outcome<wire::protocol::broker_heartbeat_response> heartbeat(
-      const wire::protocol::broker_heartbeat_request& request, std::int64_t now_ms);
+      const wire::protocol::broker_heartbeat_request& request, std::int64_t now_ms, wire::arena& arena);
   /// The connection that a broker's heartbeats came over has ended. Its id may be taken over at once by a process that
   /// has the same log directories: their locks show that the one before is gone.
   void broker_disconnected(broker_id id);
@@ -247,6 +250,8 @@ class controller {
     std::int64_t registration_offset = -1;
     /// The end of the records that its controlled shutdown came to; -1 while it wants none.
     std::int64_t shutdown_offset = -1;
+    /// Where a handover last made it a leader. Its wish to stop counts only once it knows of that lead.
+    std::int64_t succession_offset = -1;
     /// The last metadata offset that it says it has.
     std::int64_t metadata_offset = -1;
     /// Its last heartbeat is recent, and nothing has suggested since that its process is gone.
@@ -259,6 +264,9 @@ class controller {
     bool has_listed_incarnations = false;
     /// From its last heartbeat.
     std::map<topic_id_partition, reported_replica> reports;
+    std::vector<disk_report> slow_disks;
+    /// The leads that its crawling disks have lost, by the offset of each change, until it has applied that.
+    std::map<offset, replica_report> lost_leads;
   };
 
   /// Applies `records` to the latest state and gives them their place in the log.
@@ -382,6 +390,13 @@ class controller {
   /// Elects, where that is safe, for the partitions without a leader that have a replica on this broker.
   void elect_for_leaderless(broker_id heard_from, std::int64_t now_ms, record_list& out) const;
 
+  // controller_slow_disks.cpp
+  /// Of the disk that has this broker's replica.
+  [[nodiscard]] disk_pace pace_of(broker_id broker, const partition& p) const;
+  void demote_crawling_replicas(broker_id broker, record_list& out);
+  /// Those whose change is committed, and later than the offset that the broker has applied.
+  [[nodiscard]] std::vector<replica_report> take_lost_leads(session& of, offset applied) const;
+
   // controller_tiering.cpp
   [[nodiscard]] result<void> check_nodes_have_tiering() const;
   /// Checks a change of `remote.storage.enable`, and drops the remote segments if it is switched off.
@@ -402,6 +417,7 @@ class controller {
   bool active_ = false;
   leader_epoch epoch_{0};
   offset next_offset_{0};
+  offset committed_end_{0};
   std::int64_t last_append_ms_ = 0;
   std::int64_t next_preferred_ms_ = 0;
   std::int64_t next_unclean_ms_ = 0;

@@ -277,7 +277,7 @@ controller::broker_state controller::next_state(const broker_registration& broke
                  : now;
     case broker_state::unfenced:
       if (request.want_fence) return wants_shutdown ? broker_state::shutdown_now : broker_state::fenced;
-      if (!wants_shutdown) return now;
+      if (!wants_shutdown || request.current_metadata_offset.value() < own.succession_offset) return now;
       return has_leaderships(broker.id) ? broker_state::controlled_shutdown : broker_state::shutdown_now;
     case broker_state::controlled_shutdown: {
       if (has_leaderships(broker.id)) return now;
@@ -345,7 +345,7 @@ void controller::change_directories(const broker_registration& broker,
 }
 
 outcome<wire::protocol::broker_heartbeat_response> controller::heartbeat(
-    const wire::protocol::broker_heartbeat_request& request, std::int64_t now_ms) {
+    const wire::protocol::broker_heartbeat_request& request, std::int64_t now_ms, wire::arena& arena) {
   wire::protocol::broker_heartbeat_response response;
   record_list out;
   const broker_registration* broker = latest_.find_broker(request.broker_id);
@@ -375,6 +375,8 @@ outcome<wire::protocol::broker_heartbeat_response> controller::heartbeat(
   raise_leader_epochs(*broker, out);
   apply_step();
   demote_damaged_replicas(*broker, out);
+  apply_step();
+  demote_crawling_replicas(broker->id, out);
   apply_step();
   const broker_state before = state_of(*broker);
   const broker_state next = next_state(*broker, request);
@@ -418,6 +420,10 @@ outcome<wire::protocol::broker_heartbeat_response> controller::heartbeat(
   response.is_caught_up = request.current_metadata_offset.value() >= s.registration_offset;
   response.is_fenced = next == broker_state::fenced || next == broker_state::shutdown_now;
   response.should_shut_down = next == broker_state::shutdown_now;
+  if (const auto lost = take_lost_leads(s, request.current_metadata_offset); !lost.empty()) {
+    const std::vector<std::byte> encoded = encode_replica_reports(lost);
+    response.unknown_tags.push_back({.tag = disk_reports_tag, .data = arena.store(bytes_view(encoded))});
+  }
   return {.response = std::move(response), .records = std::move(all), .first_offset = first};
 }
 

@@ -3,12 +3,14 @@
 #include <algorithm>
 #include <set>
 
+#include "core/bytes/endian.hpp"
 #include "core/wire/arena.hpp"
 #include "core/wire/protocol/alter_partition_request.hpp"
 #include "core/wire/protocol/alter_partition_response.hpp"
 #include "core/wire/protocol/elect_leaders_request.hpp"
 #include "core/wire/protocol/elect_leaders_response.hpp"
 #include "server/metadata/controller.hpp"
+#include "server/metadata/handover.hpp"
 #include "server/metadata/partition_change.hpp"
 #include "server/metadata/remote_log.hpp"
 
@@ -31,6 +33,12 @@ std::vector<isr_member> members_of(const asked_partition& asked) {
   std::vector<isr_member> out;
   for (const broker_id id : asked.new_isr) out.push_back({.broker_id = id, .broker_epoch = -1});
   return out;
+}
+
+std::optional<broker_id> successor_of(const asked_partition& asked) {
+  const auto field = std::ranges::find(asked.unknown_tags, successor_tag, &wire::unknown_tag::tag);
+  if (field == asked.unknown_tags.end() || field->data.size() != sizeof(std::int32_t)) return std::nullopt;
+  return broker_id(bytes::load_be<std::int32_t>(field->data.data()));
 }
 
 bool leads_preferred(const partition& p) {
@@ -105,7 +113,11 @@ outcome<wire::protocol::alter_partition_response> controller::alter_partition(
       next.isr.clear();
       for (const auto& member : members_of(asked)) next.isr.push_back(member.broker_id);
       next.recovering = asked.leader_recovery_state != 0;
+      next.successor = successor_of(asked);
       if (auto record = next.build()) out.push_back(*std::move(record));
+      if (const auto named = sessions_.find(next.successor.value_or(no_broker)); named != sessions_.end()) {
+        named->second.succession_offset = next_offset_.value() + std::ssize(out) - 1;
+      }
     }
   }
   auto done = finish(std::move(response), std::move(out), now_ms);
@@ -113,7 +125,7 @@ outcome<wire::protocol::alter_partition_response> controller::alter_partition(
     for (auto& to : to_topic.partitions) {
       if (to.error_code != errc::none) continue;
       const partition& now = *latest_.find_topic(to_topic.topic_id)->find(to.partition_index);
-      // The leader hasn't asked for this: it has to hear from the metadata.
+      // The leader has to hear of its successor from the metadata.
       if (now.leader != request.broker_id) {
         to.error_code = errc::new_leader_elected;
         continue;
@@ -200,7 +212,7 @@ bool controller::elect_preferred(record_list& out) const {
     const topic& t = *held;
     for (const auto& p : t.partitions) {
       if (more) return;
-      if (leads_preferred(*p)) continue;
+      if (leads_preferred(*p) || p->is_handing_over) continue;
       static_cast<void>(elect(&t, t.name, p->id, election::preferred, out));
       more = out.size() >= max_elections;
     }

@@ -4,6 +4,7 @@
 #include "core/wire/protocol/assign_replicas_to_dirs_request.hpp"
 #include "core/wire/protocol/assign_replicas_to_dirs_response.hpp"
 #include "server/metadata/controller.hpp"
+#include "server/metadata/handover.hpp"
 #include "server/metadata/partition_change.hpp"
 #include "server/metadata/records.hpp"
 
@@ -63,6 +64,10 @@ partition_change controller::change_of_partition(const topic_id& id, const topic
     const broker_registration* registered = latest_.find_broker(broker);
     const directory_id lies_in = broker == change.moved ? change.moved_to : p.directory_of(broker);
     return registered != nullptr && registered->may_be_online(lies_in) && registered->active();
+  };
+  out.hands_over = [this](broker_id broker) {
+    const broker_registration* registered = latest_.find_broker(broker);
+    return registered != nullptr && registered->features.contains(handover_feature);
   };
   return out;
 }

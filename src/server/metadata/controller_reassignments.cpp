@@ -102,6 +102,12 @@ result<void> controller::cancel_reassignment(const topic& t, const partition& p,
     // Eligible replicas exist only while too few are in sync already; they hold the committed records too.
     return refuse("it would leave fewer than min.insync.replicas in sync");
   }
+  if (has_replica(p.adding_replicas, p.leader) && !next.isr.empty() && next.hands_over(p.leader)) {
+    // A new replica that leads already stays until it has handed over.
+    next.replicas->replicas.push_back(p.leader);
+    next.replicas->removing = {p.leader};
+    next.isr.push_back(p.leader);
+  }
   if (auto record = next.build()) out.push_back(*std::move(record));
   return {};
 }

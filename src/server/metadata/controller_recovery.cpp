@@ -33,6 +33,8 @@ const controller::reported_replica* controller::find_report(broker_id id, const 
 
 void controller::store_reports(session& of, const wire::protocol::broker_heartbeat_request& request,
                                std::int64_t now_ms) {
+  const auto disks = std::ranges::find(request.unknown_tags, disk_reports_tag, &wire::unknown_tag::tag);
+  of.slow_disks = decode_disk_reports(disks == request.unknown_tags.end() ? bytes_view() : disks->data);
   const auto before = std::exchange(of.reports, {});
   const auto field = std::ranges::find(request.unknown_tags, replica_reports_tag, &wire::unknown_tag::tag);
   const auto reports = field == request.unknown_tags.end() ? std::nullopt : decode_replica_reports(field->data);

@@ -107,6 +107,8 @@ struct partition {
   std::int32_t partition_epoch = 0;
   /// The epoch of the last unclean election that this node knows of. Apache Kafka's snapshots don't keep it.
   moldau::leader_epoch unclean_epoch = no_leader_epoch;
+  /// The controller waits for the leader to name its successor (handover.hpp).
+  bool is_handing_over = false;
 
   /// The directory of `broker`'s replica; `migrating_directory` if it has none.
   [[nodiscard]] directory_id directory_of(broker_id broker) const;

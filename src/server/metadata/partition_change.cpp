@@ -5,6 +5,7 @@
 
 #include "core/base/assert.hpp"
 #include "core/wire/metadata/partition_change_record.hpp"
+#include "server/metadata/handover.hpp"
 #include "server/metadata/records.hpp"
 
 namespace moldau::metadata {
@@ -34,7 +35,11 @@ class builder {
   std::optional<shared_bytes> build() {
     record_.topic_id = change_.topic;
     record_.partition_id = before_.id;
-    if (change_.completes_reassignment()) {
+    keeper_ = change_.successor && may_lead(*change_.successor) ? *change_.successor : before_.leader;
+    is_planned_ = may_lead(keeper_) && change_.hands_over(keeper_);
+    const bool completes = change_.completes_reassignment();
+    const bool completion_waits = completes && is_planned_ && has_replica(assigned_.removing, keeper_);
+    if (completes && !completion_waits) {
       isr_ = without_replicas(isr_, assigned_.removing);
       assigned_ = {.replicas = assigned_.target()};
     }
@@ -52,7 +57,11 @@ class builder {
     if (change_.recovering && *change_.recovering != before_.recovering) {
       record_.leader_recovery_state = *change_.recovering ? state_recovering : state_recovered;
     }
-    if (unchanged()) return std::nullopt;
+    const bool is_handing_over = completion_waits || election_waits();
+    if (is_handing_over) record_.unknown_tags.push_back({.tag = handover_tag, .data = {}});
+    // A leader's answer must end its partition epoch, or a delayed copy of that request could still move the lead.
+    const bool must_write = change_.successor || (is_handing_over && change_.election == election::preferred);
+    if (unchanged() && is_handing_over == before_.is_handing_over && !must_write) return std::nullopt;
     return encode_record(record_, partition_change_record_version(change_.metadata_version));
   }
 
@@ -110,13 +119,23 @@ class builder {
     return (has_replica(isr_, id) || (isr_.empty() && has_replica(elr_, id))) && change_.acceptable(id);
   }
 
+  /// Whether the preferred replica is to lead, once the leader has handed over.
+  [[nodiscard]] bool election_waits() const {
+    const bool is_wanted = change_.election == election::preferred || (before_.is_handing_over && !change_.successor);
+    return is_wanted && is_planned_ && assigned_.replicas.front() != keeper_ && may_lead(assigned_.replicas.front());
+  }
+
   /// The leader, and whether it may lack acknowledged records.
   [[nodiscard]] std::pair<broker_id, bool> elect_leader() const {
     const broker_list& replicas = assigned_.replicas;
+    if (is_planned_) {
+      MOLDAU_ASSERT(has_replica(replicas, keeper_));
+      return {keeper_, false};
+    }
     if (change_.election == election::preferred && !replicas.empty() && may_lead(replicas.front())) {
       return {replicas.front(), false};
     }
-    if (may_lead(before_.leader)) return {before_.leader, false};
+    if (may_lead(keeper_)) return {keeper_, false};
     for (const broker_id id : replicas) {
       if (may_lead(id)) return {id, false};
     }
@@ -194,6 +213,10 @@ class builder {
   broker_list isr_;
   broker_list elr_;
   broker_list last_known_;
+  /// The replica that has all acknowledged records: the leader, or the successor that it has named.
+  broker_id keeper_ = no_broker;
+  /// Nothing has happened to that replica, so it leads until it has handed over.
+  bool is_planned_ = false;
   wire::metadata::partition_change_record record_;
 };
 

@@ -30,6 +30,10 @@ struct partition_change {
   std::int16_t metadata_version = 0;
   /// Who could lead at all: alive, with the replica's directory online.
   std::function<bool(broker_id)> acceptable;
+  /// Whether that broker gives up a lead only by naming its successor (handover.hpp).
+  std::function<bool(broker_id)> hands_over;
+  /// The successor that the leader has named; `no_broker` if it refuses the handover.
+  std::optional<broker_id> successor;
   std::vector<broker_id> isr;
   /// Starts, changes or cancels a reassignment; none: the replicas stay.
   std::optional<replica_set> replicas;
@@ -51,7 +55,8 @@ struct partition_change {
   /// Called by `build` with a new leader that may lack committed records which another replica held.
   std::function<void(broker_id)> on_unclean_election;
 
-  /// Whether `isr` allows the reassignment in progress to end, which `build` then does.
+  /// Whether `isr` allows the reassignment in progress to end. `build` then ends it, or first asks a leader that
+  /// leaves for a handover.
   [[nodiscard]] bool completes_reassignment() const;
   /// The PartitionChangeRecord; nothing if all stays as it is.
   [[nodiscard]] std::optional<shared_bytes> build() const;

@@ -15,6 +15,7 @@
 #include "core/wire/metadata/register_controller_record.hpp"
 #include "core/wire/metadata/topic_record.hpp"
 #include "core/wire/metadata/user_scram_credential_record.hpp"
+#include "server/metadata/handover.hpp"
 #include "server/metadata/partition_records.hpp"
 #include "server/metadata/records.hpp"
 #include "server/metadata/remote_log.hpp"
@@ -206,6 +207,7 @@ shared_bytes partition_to_record(const topic_id& topic, const partition& p, std:
   std::array<std::byte, sizeof(std::int32_t)> unclean_epoch{};
   bytes::store_be(unclean_epoch.data(), p.unclean_epoch.value());
   if (p.unclean_epoch != no_leader_epoch) r.unknown_tags.push_back({.tag = unclean_epoch_tag, .data = unclean_epoch});
+  if (p.is_handing_over) r.unknown_tags.push_back({.tag = handover_tag, .data = {}});
   return encode_record(r, partition_record_version(metadata_version));
 }
 

@@ -35,7 +35,7 @@ std::vector<broker_id> assignment::out_of_sync() const {
 
 void leadership::begin(const assignment& now, offset log_end, rt::time_point at) {
   state_ = now;
-  began_at_ = log_end;
+  began_at_ = early_end_ = log_end;
   proposed_.reset();
   followers_.clear();
   take_replicas();
@@ -226,10 +226,39 @@ std::optional<std::vector<isr_proposal::member>> leadership::without_laggards(of
   return out;
 }
 
-void leadership::propose(const std::vector<isr_proposal::member>& in_sync) {
+void leadership::note_early_records(offset end) {
+  MOLDAU_ASSERT(!is_handing_over());
+  early_end_ = std::max(early_end_, end);
+}
+
+bool leadership::has_early_records(broker_id id, offset high_watermark) const {
+  const follower* one = find(id);
+  return one != nullptr && std::max(one->end, high_watermark) >= early_end_;
+}
+
+std::vector<broker_id> leadership::candidates(const broker_lookup& brokers) const {
+  std::vector<broker_id> out = state_.replicas;
+  std::erase_if(out, [&](broker_id id) {
+    return id == options_.self || !brokers(id) || !(counts(id) || state_.is_eligible(id));
+  });
+  std::ranges::stable_partition(out, [&](broker_id id) { return state_.is_in_sync(id); });
+  return out;
+}
+
+std::vector<isr_proposal::member> leadership::in_sync_without(broker_id stuck, std::int32_t min_in_sync) const {
+  const bool can_spare_one = state_.in_sync.size() > std::max<std::size_t>(in_sync_needed(min_in_sync), 2);
+  std::vector<isr_proposal::member> out;
+  for (const broker_id id : state_.in_sync) {
+    if (id != stuck || !can_spare_one) out.push_back(member_of(id));
+  }
+  return out;
+}
+
+void leadership::propose(const std::vector<isr_proposal::member>& in_sync, bool names_successor) {
   // With two open proposals, the members of the first would stop counting before it is decided.
   MOLDAU_ASSERT(!proposed_);
   proposed_.emplace();
+  names_successor_ = names_successor;
   for (const auto& member : in_sync) proposed_->push_back(member.id);
 }
 
@@ -245,11 +274,16 @@ void leadership::decided(const isr_answer& answer) {
       }
       state_.in_sync = answer.now.in_sync;
       state_.partition_epoch = answer.now.partition_epoch;
+      // If the controller still wants a successor, the metadata will say so.
+      state_.is_handing_over = false;
       proposed_.reset();
       return;
     case errc::ineligible_replica:
     case errc::operation_not_attempted:
-      if (answer.now.partition_epoch == state_.partition_epoch) proposed_.reset();
+      if (answer.now.partition_epoch != state_.partition_epoch) return;
+      proposed_.reset();
+      // A controller that knows no handovers has taken over.
+      if (answer.error == errc::operation_not_attempted) state_.is_handing_over = false;
       return;
     default:
       // The controller knows more than this leader, who mustn't rely on the smaller set until it has heard.

@@ -34,6 +34,8 @@ struct assignment {
   leader_epoch unclean_epoch = no_leader_epoch;
   /// The replicas that a reassignment is adding.
   std::vector<broker_id> adding;
+  /// The controller waits for the leader to name its successor (metadata/handover.hpp).
+  bool is_handing_over = false;
   /// Null if the partition has never been tiered. Read `partition::remote`, which is always the newest.
   std::shared_ptr<const metadata::remote_log> remote = {};
 
@@ -60,6 +62,8 @@ struct isr_proposal {
   /// Of the state that it changes.
   std::int32_t partition_epoch = 0;
   std::vector<member> in_sync;
+  /// Ends a handover: this replica is to lead. `no_broker` refuses the handover.
+  std::optional<broker_id> successor;
 };
 
 /// What became of a proposal. Without an error, `now` is the partition as the controller has it.
@@ -159,10 +163,21 @@ class leadership {
   /// Whether an in-sync follower keeps fetching, but has used up a third of the time that it may lag.
   [[nodiscard]] bool has_follower_falling_behind(offset log_end, rt::time_point now) const;
   /// The proposal is on its way: until it is decided, the members of both sets count.
-  void propose(const std::vector<isr_proposal::member>& in_sync);
+  void propose(const std::vector<isr_proposal::member>& in_sync, bool names_successor = false);
   /// Errors that only newer metadata can clear up keep both sets counting until it comes.
   void decided(const isr_answer& answer);
   [[nodiscard]] bool has_open_proposal() const { return proposed_.has_value(); }
+
+  // A record is early if it may have been acknowledged before it was committed, by this leader or an earlier one.
+  /// The records below `end` are early. None may be added while `is_handing_over`.
+  void note_early_records(offset end);
+  /// Whether the controller has asked for a successor, or may still elect one that was named.
+  [[nodiscard]] bool is_handing_over() const { return state_.is_handing_over || (proposed_ && names_successor_); }
+  [[nodiscard]] bool has_early_records(broker_id id, offset high_watermark) const;
+  /// The running followers that the controller could elect, in its order: those in sync, and then the others.
+  [[nodiscard]] std::vector<broker_id> candidates(const broker_lookup& brokers) const;
+  /// The in-sync replicas, without `stuck` if enough others remain.
+  [[nodiscard]] std::vector<isr_proposal::member> in_sync_without(broker_id stuck, std::int32_t min_in_sync) const;
 
   /// How many offsets each follower is behind. One that hasn't fetched in this epoch counts from the epoch's start.
   [[nodiscard]] std::vector<std::pair<broker_id, std::int64_t>> lags(offset log_end) const;
@@ -209,6 +224,9 @@ class leadership {
   offset began_at_{0};
   std::vector<follower> followers_;
   std::optional<std::vector<broker_id>> proposed_;
+  /// Of the open proposal.
+  bool names_successor_ = false;
+  offset early_end_{0};
 };
 
 }  // namespace moldau::replica

@@ -74,6 +74,7 @@ rt::task<void> partition::assume(assignment now) {
     leadership_.update(now);
     note_in_sync(in_sync_before);
     find_high_watermark();
+    continue_handover();
     low_watermark_news_.notify_all();
     co_return;
   }
@@ -116,6 +117,7 @@ rt::task<void> partition::assume(assignment now) {
     find_high_watermark();
   }
   note_in_sync(in_sync_before);
+  continue_handover();
   // Readers learn of the new epoch by their next answer.
   wake_all();
 }
@@ -124,6 +126,7 @@ void partition::begin_leading(offset epoch_start) {
   committed_.retreat(log_.high_watermark());
   leads_ = true;
   leads_since_ = epoch();
+  acknowledged_end_ = offset(0);
   leadership_.begin(assignment(state()), epoch_start, world_.now());
 }
 
@@ -311,6 +314,9 @@ void partition::synced_by(const follower_sync& what) {
 
 void partition::on_confirmed(broker_id follower) {
   find_high_watermark();
+  continue_handover();
+  // It could be elected as soon as it is in sync.
+  if (is_leaving() && !leadership_.has_early_records(follower, high_watermark())) return;
   // Records before this log's start can't be compared, and may never have been committed: the follower drops them
   // first.
   const offset start = leadership_.log_start_of(follower);
@@ -339,14 +345,18 @@ void partition::look_for_laggards() {
   propose(leadership_.without_laggards(log_.log_end(), world_.now()));
   // One that lags behind may have been waited for as one about to join.
   find_high_watermark();
+  continue_handover();
 }
 
-void partition::propose(std::optional<std::vector<isr_proposal::member>> in_sync) {
+void partition::propose(std::optional<std::vector<isr_proposal::member>> in_sync, std::optional<broker_id> successor) {
   if (!in_sync) return;
   MOLDAU_ASSERT(leads_);
-  leadership_.propose(*in_sync);
-  around_.propose(
-      {.partition = id_, .epoch = epoch(), .partition_epoch = state().partition_epoch, .in_sync = *std::move(in_sync)});
+  leadership_.propose(*in_sync, successor.has_value());
+  around_.propose({.partition = id_,
+                   .epoch = epoch(),
+                   .partition_epoch = state().partition_epoch,
+                   .in_sync = *std::move(in_sync),
+                   .successor = successor});
 }
 
 void partition::decided(const isr_answer& answer) {
@@ -355,6 +365,8 @@ void partition::decided(const isr_answer& answer) {
   leadership_.decided(answer);
   note_in_sync(in_sync_before);
   find_high_watermark();
+  // A refused answer is repeated only after news, or it would be refused again at once.
+  if (!state().is_handing_over) continue_handover();
 }
 
 void partition::send_readers_away() {
@@ -569,6 +581,7 @@ void partition::advance_high_watermark(offset to) {
 rt::task<void> partition::close() {
   closed_ = true;
   timer_.reset();
+  handover_timer_.reset();
   committed_.fail(lead_lost());
   wake_all();
   while (uses_ > 0) {

@@ -36,6 +36,8 @@ struct surroundings {
   bool ack_after_sync = true;
   /// `replica.lag.time.max.ms`
   rt::duration lag_max = std::chrono::seconds(30);
+  /// The broker stops, so all of its leads are about to move.
+  bool is_leaving = false;
   broker_lookup brokers = [](broker_id) { return std::optional<std::int64_t>(-1); };
   /// Carries a proposal to the controller; `partition::decided` gets the answer.
   std::function<void(isr_proposal)> propose = [](isr_proposal) {};
@@ -183,6 +185,22 @@ class partition final : public storage::log_listener {
   void resign();
   [[nodiscard]] const leadership& followers() const { return leadership_; }
 
+  // A planned change of leader (metadata/handover.hpp).
+  /// A leader refuses the controller's handover if its successor hasn't caught up in this time.
+  static constexpr auto handover_time_max = std::chrono::seconds(15);
+  /// Whether the lead is about to move. Records with acks=1 must be refused then.
+  [[nodiscard]] bool is_leaving() const {
+    return leads_ && state().replicas.size() > 1 && (around_.is_leaving || leadership_.is_handing_over());
+  }
+  /// Call at once after appending records with acks=1.
+  void note_early_records(offset end);
+  /// Whether the controller could elect a follower that lacks acknowledged records.
+  [[nodiscard]] bool has_lagging_candidate() const;
+  /// Gives the lead to an in-sync follower that has all acknowledged records, if there is one.
+  void name_any_successor();
+  /// Whether this leader has acknowledged records that no follower is known to have.
+  [[nodiscard]] bool has_only_copy() const;
+
   // The follower's.
   /// `no_broker` if this replica has nobody to follow, or its disk has failed.
   [[nodiscard]] broker_id leader_to_follow() const;
@@ -263,7 +281,10 @@ class partition final : public storage::log_listener {
   /// Up to where all in sync have come.
   void find_high_watermark();
   void advance_high_watermark(offset to);
-  void propose(std::optional<std::vector<isr_proposal::member>> in_sync);
+  void propose(std::optional<std::vector<isr_proposal::member>> in_sync,
+               std::optional<broker_id> successor = std::nullopt);
+  /// Answers the controller's request for a handover, when the successor has caught up or the time is over.
+  void continue_handover();
   void wake_all();
   void wake_fetches();
   void arm(rt::time_point deadline);
@@ -317,6 +338,11 @@ class partition final : public storage::log_listener {
   bool is_keeping_tombstones_ = false;
   std::unique_ptr<rt::timer> timer_;
   rt::time_point timer_at_ = rt::time_point::max();
+  /// The end of the last records that were appended with acks=1.
+  offset acknowledged_end_{0};
+  /// Set while the controller waits for a successor.
+  std::unique_ptr<rt::timer> handover_timer_;
+  bool is_handover_overdue_ = false;
   std::size_t uses_ = 0;
   rt::completion<bool>* last_use_ = nullptr;
   bool closed_ = false;

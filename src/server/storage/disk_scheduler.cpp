@@ -79,6 +79,7 @@ void disk_scheduler::begin_sync(rt::time_point now) {
 }
 
 void disk_scheduler::end_sync(rt::time_point begun, rt::time_point now) {
+  backlog_.note_sync(now - begun);
   const std::lock_guard lock(mutex_);
   share_.end_sync(begun, now);
   saturation_.note_sync(begun, now, share_.sync_time_without_jobs(now));

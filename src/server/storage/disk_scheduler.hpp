@@ -14,6 +14,7 @@
 #include "core/rt/task.hpp"
 #include "core/rt/world.hpp"
 #include "server/storage/background_share.hpp"
+#include "server/storage/backlog_window.hpp"
 #include "server/storage/cold_read_limit.hpp"
 #include "server/storage/disk_saturation.hpp"
 
@@ -43,6 +44,9 @@ class disk_scheduler {
   /// Call after each background job.
   void note_job(rt::time_point begun, rt::time_point now);
 
+  /// For the writes of replicas that are catching up.
+  [[nodiscard]] backlog_window& backlog() { return backlog_; }
+
   void begin_sync(rt::time_point now);
   void end_sync(rt::time_point begun, rt::time_point now);
   /// When the oldest running sync began. Its wait for a worker counts too.
@@ -60,6 +64,7 @@ class disk_scheduler {
 
   const std::string directory_;
   cold_read_limit workers_;
+  backlog_window backlog_;
   std::atomic<rt::duration> queue_time_{};
   /// Guards the members below.
   std::mutex mutex_;

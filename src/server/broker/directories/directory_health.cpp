@@ -20,6 +20,17 @@ namespace {
 constexpr auto clean_stop_time_with_hung_disk = std::chrono::seconds(15);
 constexpr auto failed_stop_time_with_hung_disk = std::chrono::seconds(3);
 
+constexpr std::string_view probe_file_name = ".moldau-probe";
+
+/// Blocks.
+result<void> write_probe(rt::file_system& files, const std::string& path, std::uint64_t bytes) {
+  MOLDAU_TRY_ASSIGN(const auto file, files.open(path, rt::open_mode::create));
+  result<void> done = file->write_at(0, as_bytes(std::string(bytes, 'p')));
+  if (done) done = file->sync_data();
+  MOLDAU_TRY(files.remove(path));
+  return done;
+}
+
 }  // namespace
 
 std::vector<std::string> with_metadata_directory(std::vector<std::string> paths, const config::broker_config& config) {
@@ -51,6 +62,7 @@ void directory_health::attach_roles(partition_roles& roles) {
   roles_ = &roles;
   slow_syncs_.resize(usable().size());
   overloads_.resize(usable().size());
+  crawls_.resize(usable().size());
 }
 
 std::size_t directory_health::index_of(const std::string& path) const {
@@ -68,6 +80,7 @@ void directory_health::disks_checked() {
   for (std::size_t i = 0; i < usable().size(); ++i) {
     check_syncs(i);
     check_overload(i);
+    check_crawl(i);
   }
   logs_->end_blocked_waits();
   roles_->disks_checked();
@@ -116,6 +129,56 @@ std::string directory_health::describe_overload(std::size_t directory) const {
       "the disk of {} is too slow for its load, so producers and followers are slowed down. Set a quota for the "
       "fastest producers, or add disks or brokers",
       usable()[directory]);
+}
+
+void directory_health::check_crawl(std::size_t directory) {
+  if (logs_->has_failed(directory)) return;
+  crawl_detector& crawl = crawls_[directory];
+  const bool was_crawling = crawl.is_crawling();
+  const rt::time_point now = world_.now();
+  crawl.check(now - logs_->oldest_sync_start(directory).value_or(now) >= overload_detector::long_sync,
+              logs_->load_of(directory).synced_bytes);
+  if (crawl.is_crawling() && !was_crawling) {
+    watchdog_.set_crawling(usable()[directory], true);
+    node_.log().warn("{}", describe_crawl(directory));
+  }
+  if (!life_.is_ending() && crawl.begin_probe()) life_.spawn(probe(directory));
+}
+
+rt::task<void> directory_health::probe(std::size_t directory) {
+  const std::string path = rt::join_path(usable()[directory], probe_file_name);
+  bool is_quick = true;
+  // The small write spares a disk that still crawls the large one.
+  for (const std::uint64_t bytes : {crawl_detector::bytes_per_s_min / 16, crawl_detector::bytes_per_s_min}) {
+    const rt::time_point begun = world_.now();
+    // Only the time counts: the logs' own writes show a disk that is full or has failed.
+    static_cast<void>(co_await logs_->run_on_disk(
+        directory, [&files = world_.files(), path, bytes] { return write_probe(files, path, bytes); }));
+    is_quick = world_.now() - begun <= std::chrono::seconds(1);
+    if (!is_quick) break;
+  }
+  crawls_[directory].end_probe(is_quick);
+  if (!is_quick) co_return;
+  watchdog_.set_crawling(usable()[directory], false);
+  node_.log().warn("the disk of {} no longer crawls, and its replicas catch up", usable()[directory]);
+}
+
+std::string directory_health::describe_crawl(std::size_t directory) const {
+  if (!crawls_[directory].is_crawling()) return {};
+  return fmt::format(
+      "the disk of {} crawls, so replicas on sound disks take over where there are enough. Repair or replace it. Its "
+      "replicas return when it writes {} MiB in a second",
+      usable()[directory], crawl_detector::bytes_per_s_min >> 20U);
+}
+
+std::vector<metadata::disk_report> directory_health::slow_disks() const {
+  std::vector<metadata::disk_report> out;
+  for (std::size_t i = 0; i < crawls_.size(); ++i) {
+    if (logs_->has_failed(i) || !(crawls_[i].is_crawling() || overloads_[i].is_overloaded())) continue;
+    out.push_back({.directory = directories_.log_directories[i],
+                   .pace = crawls_[i].is_crawling() ? metadata::disk_pace::crawling : metadata::disk_pace::overloaded});
+  }
+  return out;
 }
 
 void directory_health::disk_hung(const std::string& path, const std::string& why) {
@@ -215,6 +278,7 @@ wire::directory_status directory_health::status(std::size_t directory) const {
     add(out.warnings, disks.describe_weakness(index));
   };
   add_findings(directory, usable()[directory]);
+  add(out.problems, describe_crawl(directory));
   add(out.warnings, describe_overload(directory));
   if (directory > 0) return out;
   // The first directory also reports for the node: a response has no entry for a separate metadata directory.

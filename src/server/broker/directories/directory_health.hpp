@@ -12,10 +12,12 @@
 #include "moldau/core/ids.hpp"
 #include "moldau/core/result.hpp"
 #include "server/broker/cluster_view.hpp"
+#include "server/broker/directories/crawl_detector.hpp"
 #include "server/broker/directories/overload_detector.hpp"
 #include "server/broker/directories/slow_sync_detector.hpp"
 #include "server/broker/wiring/directories.hpp"
 #include "server/broker/wiring/disk_watchdog.hpp"
+#include "server/metadata/disk_report.hpp"
 
 namespace moldau::storage {
 class log_manager;
@@ -74,6 +76,8 @@ class directory_health {
   [[nodiscard]] wire::directory_status status(std::size_t directory) const;
   /// A sentence while the node waits for a hung disk that it can't spare; otherwise empty.
   [[nodiscard]] std::string describe_awaited_disk() const;
+  /// The disks that don't keep up with their writers, for the controller.
+  [[nodiscard]] std::vector<metadata::disk_report> slow_disks() const;
   /// Any core may ask it which directories are stalled.
   [[nodiscard]] const disk_watchdog& watchdog() const { return watchdog_; }
 
@@ -87,6 +91,11 @@ class directory_health {
   void check_overload(std::size_t directory);
   /// A sentence; empty unless writers keep waiting for the limit of unsynced bytes.
   [[nodiscard]] std::string describe_overload(std::size_t directory) const;
+  void check_crawl(std::size_t directory);
+  /// Writes a file, to see whether a crawling disk has recovered.
+  rt::task<void> probe(std::size_t directory);
+  /// A sentence; empty unless the disk crawls.
+  [[nodiscard]] std::string describe_crawl(std::size_t directory) const;
   void disk_hung(const std::string& path, const std::string& why);
   void end_blocked_stop(const std::string& path);
   /// Returns false if the node gives up first.
@@ -108,6 +117,7 @@ class directory_health {
   std::vector<directory_id> failed_;
   std::vector<slow_sync_detector> slow_syncs_;
   std::vector<overload_detector> overloads_;
+  std::vector<crawl_detector> crawls_;
   std::string awaited_directory_;
   std::optional<rt::time_point> blocked_stop_since_;
 };

@@ -129,6 +129,19 @@ rt::task<void> await_followers(shard& there, const pooled_vector<entry*>& entrie
   while (std::ranges::any_of(entries, has_lagging_follower)) co_await there.world().sleep_for(check_interval);
 }
 
+/// Runs on the partition's core. Its refusal is sent only when the lead has moved, so that the client's first retry
+/// finds the successor.
+rt::task<void> await_handover(shard& there, topic_id_partition id, rt::time_point deadline) {
+  constexpr auto check_interval = std::chrono::milliseconds(5);
+  const auto is_leaving = [&] {
+    const replica::partition* partition = there.find_partition(id);
+    return partition != nullptr && partition->is_leaving();
+  };
+  while (is_leaving() && !there.stopping() && there.world().now() < deadline) {
+    co_await there.world().sleep_for(check_interval);
+  }
+}
+
 /// Runs on the entries' core, and waits for one turn at each disk that has too many unsynced bytes. The request keeps
 /// its memory meanwhile, so its batches are refused if their disk hangs.
 rt::task<void> await_disk_turns(shard& there, const pooled_vector<entry*>& entries) {
@@ -143,7 +156,12 @@ rt::task<void> await_disk_turns(shard& there, const pooled_vector<entry*>& entri
       // The log may be gone after the wait.
       storage::unsynced_limit& limit = log.limit();
       const std::string folder = log.directory();
-      const bool has_turn = co_await limit.await_turn([&] { return there.owner().watchdog().is_stalled(folder); });
+      const auto gives_up = [&] {
+        const disk_watchdog& disks = there.owner().watchdog();
+        const replica::partition* now = there.find_partition(e->id);
+        return disks.is_stalled(folder) || (disks.is_crawling(folder) && (now == nullptr || !now->leads()));
+      };
+      const bool has_turn = co_await limit.await_turn(gives_up);
       turn = turns.emplace(turns.end(), &limit, has_turn);
     }
     if (!turn->second) e->fail(stalled_disk_error());
@@ -529,11 +547,16 @@ rt::task<void> produce_call::append_on(unsigned core, pooled_vector<entry*> entr
     };
     pooled_vector<appended> waiting;
     waiting.reserve(entries.size());
+    pooled_vector<topic_id_partition> leaving;
     const auto append = [&](entry* e) {
       replica::partition* partition = there.find_partition(e->id);
       if (partition == nullptr) return e->fail({errc::not_leader_or_follower, {}});
       if (auto allowed = check_mirror_fence(there, *partition, *e, what_.client_id); !allowed)
         return e->fail(std::move(allowed).error());
+      if (message_.acks == 1 && partition->is_leaving()) {
+        leaving.push_back(e->id);
+        return e->fail({errc::not_leader_or_follower, "The partition's lead is moving to another broker."});
+      }
       if (refuses_stalled_disks_ && partition->leads() &&
           there.owner().watchdog().is_stalled(partition->log().directory()))
         return e->fail(stalled_disk_error());
@@ -549,6 +572,7 @@ rt::task<void> produce_call::append_on(unsigned core, pooled_vector<entry*> entr
         info = std::unexpected(std::move(end).error());
       }
       if (!info) return e->fail(std::move(info).error());
+      if (message_.acks == 1) partition->note_early_records(info->last_offset + 1);
       // A large request may spread its bytes over many quiet logs.
       const bool adds_to_overload =
           needs_turns && partition->log().limit().is_overload_lasting() &&
@@ -586,11 +610,15 @@ rt::task<void> produce_call::append_on(unsigned core, pooled_vector<entry*> entr
     // faster than the disk has to wait.
     for (appended& a : waiting) {
       // With a single replica, Kafka's end offset includes every acknowledged record, and programs rely on that.
+      // A crawling disk may lose the lead without a handover.
       const bool awaits_commit =
-          message_.acks == acks_all || (message_.acks == 1 && a.partition->state().replicas.size() == 1);
+          message_.acks == acks_all ||
+          (message_.acks == 1 && (a.partition->state().replicas.size() == 1 ||
+                                  (there.owner().watchdog().is_crawling(a.partition->log().directory()) &&
+                                   !a.partition->is_under_min_in_sync())));
       result<void> done;
       if (!awaits_commit && message_.acks == 1 && a.adds_to_overload && !a.partition->is_under_min_in_sync()) {
-        // The followers are seconds behind, so even a planned change of leader would lose these records.
+        // The followers are seconds behind already. With more, they couldn't catch up in the time of a handover.
         done = co_await a.partition->await_committed(a.end, a.epoch, overload_deadline);
         if (!done && done.error().code == errc::request_timed_out) done = {};
       }
@@ -605,6 +633,8 @@ rt::task<void> produce_call::append_on(unsigned core, pooled_vector<entry*> entr
       }
       if (!done) a.of->fail(std::move(done).error());
     }
+    waiting.clear();
+    for (const topic_id_partition& id : leaving) co_await await_handover(there, id, deadline);
   };
   co_await shard_.world().call_on(core, [&] { return timed_for(shard_.on_core(core).world(), what_, append_there()); });
 }

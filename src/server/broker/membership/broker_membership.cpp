@@ -27,6 +27,7 @@
 #include "server/broker/wiring/incarnation_file.hpp"
 #include "server/broker/wiring/metadata_service.hpp"
 #include "server/broker/wiring/random_uuid.hpp"
+#include "server/metadata/disk_report.hpp"
 
 namespace moldau::broker {
 namespace {
@@ -37,6 +38,10 @@ constexpr auto registration_retry_delay = std::chrono::milliseconds(500);
 constexpr std::int64_t heartbeat_timeout_ms = 30'000;
 /// A controlled shutdown ends after this time, even if the controller hasn't confirmed it.
 constexpr auto shutdown_wait = std::chrono::seconds(20);
+/// Of that time, the followers get this much to fetch the last records that were acknowledged with acks=1.
+constexpr auto successor_wait = std::chrono::seconds(10);
+/// After this time, a lead goes to any follower that has them, instead of the next in the order of its replicas.
+constexpr auto next_in_order_wait = std::chrono::milliseconds(200);
 constexpr std::int64_t shutdown_try_ms = 2'000;
 /// Clients that don't follow NOT_LEADER within this time are cut off. Some refresh their metadata only every 6 seconds.
 constexpr auto redirect_time_max = std::chrono::seconds(7);
@@ -195,9 +200,9 @@ rt::task<result<bool>> broker_membership::heartbeat(std::int64_t timeout_ms) {
   wire::protocol::broker_heartbeat_request beat;
   beat.broker_id = node_.id();
   beat.broker_epoch = epoch_;
-  beat.current_metadata_offset = view_.image->provenance.last_offset;
+  beat.current_metadata_offset = shutdown_offset_.value_or(view_.image->provenance.last_offset);
   beat.want_fence = !has_open_logs_;
-  beat.want_shut_down = wants_shutdown_;
+  beat.want_shut_down = shutdown_offset_.has_value();
   beat.offline_log_dirs = health_.failed_since_start();
   std::vector<directory_id> cordoned;
   for (std::size_t i = 0; i < directories_.log_directories.size(); ++i) {
@@ -214,12 +219,40 @@ rt::task<result<bool>> broker_membership::heartbeat(std::int64_t timeout_ms) {
   const std::vector<std::byte> encoded =
       beat.want_fence && !fenced_reports_.empty() ? fenced_reports_ : metadata::encode_replica_reports(reports);
   beat.unknown_tags.push_back({.tag = metadata::replica_reports_tag, .data = encoded});
+  const std::vector<std::byte> disks = metadata::encode_disk_reports(health_.slow_disks());
+  if (!disks.empty()) beat.unknown_tags.push_back({.tag = metadata::disk_reports_tag, .data = disks});
   MOLDAU_CO_TRY_ASSIGN(const auto heard, co_await controllers_.ask<wire::protocol::broker_heartbeat_response>(
                                              beat, {.timeout_ms = timeout_ms}));
   if (const errc code = heard->error_code; code != errc::none) {
     co_return fail(code, fmt::format("the controller refused this broker's heartbeat ({})", name(code)));
   }
+  const auto lost = std::ranges::find(heard->unknown_tags, metadata::disk_reports_tag, &wire::unknown_tag::tag);
+  if (lost != heard->unknown_tags.end()) co_await end_lost_leads(lost->data);
   co_return heard->should_shut_down;
+}
+
+rt::task<void> broker_membership::end_lost_leads(bytes_view listed) {
+  const auto leads = metadata::decode_replica_reports(listed);
+  for (unsigned core = 0; leads && core < node_.core_count() && !life_.is_closing(); ++core) {
+    co_await world_.call_on(core, [&]() -> rt::task<void> {
+      for (const metadata::replica_report& one : *leads)
+        node_.shard_of(core).end_lead(one.partition, one.current_epoch);
+      co_return;
+    });
+  }
+}
+
+rt::task<unsafe_leads> broker_membership::await_successors(rt::time_point deadline) {
+  const rt::time_point begun = world_.now();
+  for (;;) {
+    const offset checked = publisher_.published_offset();
+    const unsafe_leads found = co_await prepare_successors(node_, world_.now() - begun >= next_in_order_wait);
+    if (found.lagging == 0 || world_.now() >= deadline || life_.failure()) {
+      shutdown_offset_ = checked;
+      co_return found;
+    }
+    co_await life_.pause(std::chrono::milliseconds(10));
+  }
 }
 
 rt::task<result<void>> broker_membership::advertise_listeners() {
@@ -314,17 +347,28 @@ rt::task<void> broker_membership::redirect_clients() {
 
 rt::task<void> broker_membership::hand_over() {
   MOLDAU_ASSERT(life_.phase() == node_phase::handing_over);
+  if (epoch_ < 0 || !is_unfenced() || !node_.static_config().boolean("controlled.shutdown.enable")) co_return;
+  const rt::time_point begun = world_.now();
   // Nobody takes over from a broker that is the only one.
   const bool has_others = has_other_active_brokers(*view_.image, node_.id());
-  if (has_others && is_unfenced() && node_.static_config().boolean("controlled.shutdown.enable")) {
-    wants_shutdown_ = true;
-    const rt::time_point until = world_.now() + shutdown_wait;
-    while (world_.now() < until && !life_.failure()) {
-      const auto may_go = co_await heartbeat(shutdown_try_ms);
-      if (may_go && *may_go) co_await redirect_clients();
-      if (!may_go || *may_go) break;
-      co_await life_.pause(std::chrono::milliseconds(50));
-    }
+  auto preparing = has_others ? await_successors(begun + successor_wait) : prepare_successors(node_, false);
+  const unsafe_leads left = co_await std::move(preparing);
+  if (left.only_copies > 0) {
+    node_.log().warn(
+        "no follower has the last records that {} partition(s) acknowledged with acks=1. They are lost if another "
+        "replica leads before this broker is back",
+        left.only_copies);
+  } else if (left.lagging > 0) {
+    node_.log().warn("{} lead(s) may go to a follower that lacks records which were acknowledged with acks=1",
+                     left.lagging);
+  }
+  while (has_others && world_.now() < begun + shutdown_wait && !life_.failure()) {
+    const auto may_go = co_await heartbeat(shutdown_try_ms);
+    if (may_go && *may_go) co_await redirect_clients();
+    if (!may_go || *may_go) break;
+    co_await life_.pause(std::chrono::milliseconds(50));
+    // Another broker may have handed a lead to this one meanwhile.
+    static_cast<void>(co_await await_successors(begun + successor_wait));
   }
 }
 

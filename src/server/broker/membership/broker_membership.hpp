@@ -4,6 +4,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
@@ -13,6 +14,7 @@
 #include "core/rt/world.hpp"
 #include "moldau/core/result.hpp"
 #include "server/broker/cluster_view.hpp"
+#include "server/broker/membership/successors.hpp"
 #include "server/broker/replication/replica_reports.hpp"
 #include "server/metadata/replica_report.hpp"
 
@@ -86,6 +88,10 @@ class broker_membership {
   /// Registers again, with the same epoch, if the open listeners or this broker's SCRAM users aren't the registered
   /// ones.
   rt::task<result<void>> advertise_listeners();
+  /// Waits until the leads can move without a loss, or until `deadline`, and sets `shutdown_offset_`.
+  rt::task<unsafe_leads> await_successors(rt::time_point deadline);
+  /// Resigns the leads that a heartbeat's response lists.
+  rt::task<void> end_lost_leads(bytes_view listed);
   /// After the handover: responds to clients with NOT_LEADER until they have moved.
   rt::task<void> redirect_clients();
 
@@ -107,7 +113,8 @@ class broker_membership {
   bool is_stale_copy_ = false;
   /// Until `join`, heartbeats ask for fencing.
   bool has_open_logs_ = false;
-  bool wants_shutdown_ = false;
+  /// Once it is set, heartbeats ask for the shutdown. The leads up to this offset of the metadata are ready to move.
+  std::optional<offset> shutdown_offset_;
   std::vector<std::byte> fenced_reports_;
   bool is_early_heartbeat_due_ = false;
   std::unique_ptr<rt::timer> heartbeat_timer_;

@@ -6,6 +6,7 @@
 #include "core/config/broker_config.hpp"
 #include "server/broker/advertised_listener.hpp"
 #include "server/metadata/format.hpp"
+#include "server/metadata/handover.hpp"
 #include "server/metadata/remote_log.hpp"
 #include "server/metadata/topic_checks.hpp"
 
@@ -31,6 +32,7 @@ void add_features(Request& to, const config::broker_config& config) {
   }
   if (config.has_tiering()) to.features.push_back({.name = metadata::tiering_feature, .max_supported_version = 1});
   to.features.push_back({.name = metadata::schema_validation_feature, .max_supported_version = 1});
+  to.features.push_back({.name = metadata::handover_feature, .max_supported_version = 1});
 }
 
 }  // namespace moldau::broker

@@ -15,6 +15,7 @@
 #include "server/broker/flush_rule.hpp"
 #include "server/broker/node_services.hpp"
 #include "server/broker/remote_storage.hpp"
+#include "server/broker/replication/replica_fetcher.hpp"
 #include "server/broker/replication/throttle.hpp"
 #include "server/broker/shard.hpp"
 #include "server/broker/topic_view.hpp"
@@ -22,6 +23,7 @@
 #include "server/broker/wiring/disk_monitor.hpp"
 #include "server/broker/wiring/disk_watchdog.hpp"
 #include "server/metadata/remote_log.hpp"
+#include "server/storage/disk_scheduler.hpp"
 
 namespace moldau::broker {
 namespace {
@@ -62,6 +64,11 @@ constexpr auto stalled_disk_rest = std::chrono::seconds(1);
 constexpr auto slow_disk_wait = std::chrono::milliseconds(200);
 constexpr auto slow_disk_rest = std::chrono::milliseconds(50);
 
+/// A backlog's write of this size doesn't wait for its turn, so a quiet partition is back in sync at once.
+constexpr std::size_t small_backlog_bytes = 16U << 10U;
+/// A backlog that hasn't shrunk in this time no longer yields to in-sync replicas, or it would never finish.
+constexpr auto backlog_check_interval = std::chrono::seconds(30);
+
 constexpr auto lasting_failure = std::chrono::seconds(5);
 
 constexpr std::int64_t latest_offset = -1;
@@ -80,8 +87,15 @@ bool fetch_lane::failure_streak::add(rt::time_point now) {
   return now - *since >= lasting_failure && !std::exchange(is_logged, true);
 }
 
-fetch_lane::fetch_lane(shard& at, broker_id leader, sync_reporter& reporter, base::counter& checks)
-    : shard_(at), world_(at.world()), leader_(leader), reporter_(reporter), checks_(checks) {}
+fetch_lane::fetch_lane(shard& at, replica_fetcher& owner, broker_id leader, lane_kind kind, sync_reporter& reporter,
+                       base::counter& checks)
+    : shard_(at),
+      world_(at.world()),
+      owner_(owner),
+      leader_(leader),
+      kind_(kind),
+      reporter_(reporter),
+      checks_(checks) {}
 
 void fetch_lane::add(replica::partition& partition) {
   followed& one = partitions_[partition.id()];
@@ -90,6 +104,8 @@ void fetch_lane::add(replica::partition& partition) {
   one.rest_ms = 0;
   one.failures = {};
   one.caught_up.reset();
+  // Only one that has just caught up comes here before it is in sync.
+  if (kind_ == lane_kind::current && !partition.state().is_in_sync(shard_.owner().id())) one.caught_up = world_.now();
   one.on_change.emplace([this, id = partition.id()] { due_.insert(id); });
   due_.insert(partition.id());
   if (stopping_) return;
@@ -197,6 +213,7 @@ rt::task<void> fetch_lane::run() {
   failures_ = {};
   backoff_ms_ = 0;
   std::optional<std::size_t> brokers;
+  std::int32_t share_bytes = 0;
   while (!stopping_ && !partitions_.empty()) {
     // A broker that isn't registered may have an id that another one uses. Without an image there are no addresses.
     if (shard_.view().config == nullptr || shard_.owner().broker_epoch() < 0) {
@@ -231,8 +248,10 @@ rt::task<void> fetch_lane::run() {
     result<peer::reply<fetch_response>> answer = fail(errc::broker_not_available);
     if (version) {
       if (const std::size_t count = shard_.image().brokers->size(); std::exchange(brokers, count) != count) {
-        budgeted_bytes_ = config::follower_fetch_bytes_max(shard_.config(), world_.core_count(), count);
+        share_bytes = config::follower_fetch_bytes_max(shard_.config(), world_.core_count(), count);
       }
+      // The lanes of both kinds share it.
+      budgeted_bytes_ = owner_.has_backlog() ? share_bytes - share_bytes / 2 : share_bytes;
       const auto held_bytes = static_cast<std::int32_t>(std::min<std::int64_t>(unsynced_bytes_, budgeted_bytes_ / 2));
       request.max_bytes = std::min(request.max_bytes, budgeted_bytes_ - held_bytes);
       if (const auto most = std::exchange(overloaded_disk_bytes_, {});
@@ -301,6 +320,11 @@ bool fetch_lane::add_to_request(fetch_request& out, const topic_id_partition& id
   if (!at || (is_ahead && !will_be_reported)) one.rests_until = now + std::chrono::milliseconds(first_rest_ms);
   if (std::ranges::count(slow_disks_, &log.disk_world()) > 0) one.rests_until = now + slow_disk_rest;
   if (shard_.owner().watchdog().is_stalled(log.directory())) one.rests_until = now + stalled_disk_rest;
+  // Back in sync, it would delay every acknowledgement again. That is worth it only if the partition needs it.
+  if (!one.partition->state().is_in_sync(shard_.owner().id()) && !one.partition->is_under_min_in_sync() &&
+      shard_.owner().watchdog().is_crawling(log.directory())) {
+    one.rests_until = now + stalled_disk_rest;
+  }
   std::int32_t max_bytes = budget.partition_bytes_max;
   if (one.rests_until <= now && is_throttled(one)) {
     if (!budget.allowance) budget.allowance = shard_.owner().throttle().follower.allowance(now);
@@ -366,7 +390,9 @@ bool fetch_lane::make_request(fetch_request& out, std::int16_t version) {
   out.session_id = session_id_;
   out.session_epoch = session_epoch_;
   // Without `log.flush.ack` there is no sync to overlap with.
-  if (session_epoch_ == 0 && chosen.acks_synced) out.unknown_tags.push_back({.tag = fetch_ahead_tag, .data = {}});
+  // A backlog that fetched ahead could count as caught up, and delay acknowledgements, before it has left this lane.
+  if (session_epoch_ == 0 && chosen.acks_synced && kind_ == lane_kind::current)
+    out.unknown_tags.push_back({.tag = fetch_ahead_tag, .data = {}});
   request_budget budget{.now = now,
                         .deadline = now + std::chrono::milliseconds(chosen.wait_max_ms),
                         .can_fetch_ahead = can_fetch_ahead(),
@@ -388,12 +414,34 @@ bool fetch_lane::make_request(fetch_request& out, std::int16_t version) {
   return !in_session_.empty();
 }
 
+bool fetch_lane::has_caught_up_lately(const followed& one) const {
+  // The leader's high watermark waits for a follower that has caught up, before the metadata calls it in sync.
+  const auto lag_max = std::chrono::milliseconds(shard_.config().wait_ms("replica.lag.time.max.ms"));
+  return one.caught_up && world_.now() - *one.caught_up <= lag_max;
+}
+
+bool fetch_lane::must_yield(followed& one, std::size_t bytes) {
+  if (kind_ != lane_kind::backlog || one.partition->log().scheduler() == nullptr) return false;
+  const std::int64_t lag = one.partition->lag();
+  if (lag > 0 && (!one.lag_checked || world_.now() - *one.lag_checked >= backlog_check_interval)) {
+    one.is_losing_ground = one.is_losing_ground || (one.lag_checked && lag >= one.checked_lag);
+    one.lag_checked = world_.now();
+    one.checked_lag = lag;
+  }
+  return bytes > small_backlog_bytes && !one.is_losing_ground;
+}
+
+void fetch_lane::check_lane(followed& one) {
+  if (one.partition->leader_to_follow() != leader_) return;
+  const bool is_current = one.partition->state().is_in_sync(shard_.owner().id()) || has_caught_up_lately(one);
+  const lane_kind wanted = is_current ? lane_kind::current : lane_kind::backlog;
+  if (wanted != kind_) owner_.assign(*one.partition, wanted);
+}
+
 bool fetch_lane::is_throttled(const followed& one) const {
   if (!shard_.owner().throttle().follower.is_limited()) return false;
   if (one.partition->state().is_in_sync(shard_.owner().id())) return false;
-  // The leader's high watermark waits for a follower that has caught up, before the metadata calls it in sync.
-  const auto lag_max = std::chrono::milliseconds(shard_.config().wait_ms("replica.lag.time.max.ms"));
-  if (one.caught_up && world_.now() - *one.caught_up <= lag_max) return false;
+  if (has_caught_up_lately(one)) return false;
   const topic_view* topic = shard_.find_topic(one.partition->id().topic);
   return topic != nullptr && topic->throttled_as_follower.contains(one.partition->id().partition);
 }
@@ -541,7 +589,14 @@ rt::task<void> fetch_lane::take_one(topic_id_partition id, replica::follower_pos
     const bool is_new = !got.batches.empty();
     followed& one = partitions_.at(id);
     if (is_new && is_throttled(one)) shard_.owner().throttle().follower.charge(got.batches.size());
-    if (is_new && partition->state().is_being_copied(shard_.owner().id())) {
+    std::optional<storage::backlog_window::place> turn;
+    if (must_yield(one, got.batches.size())) {
+      storage::backlog_window& window = partition->log().scheduler()->backlog();
+      turn.emplace(co_await window.enter(world_, got.batches.size()));
+      overloaded_disk_bytes_ = std::max<std::uint64_t>(2 * window.size_bytes(), got.batches.size());
+      if (stopping_) done = fail(errc::closed);
+    }
+    if (done && is_new && partition->state().is_being_copied(shard_.owner().id())) {
       done = co_await check_space(*partition, got.batches.size());
     }
     if (done && is_new && partition->log().must_wait_for_disk(got.batches.size())) {
@@ -566,6 +621,7 @@ rt::task<void> fetch_lane::take_one(topic_id_partition id, replica::follower_pos
       end_taking(id, end, *progress);
       done = co_await partition->await_own();
       if (done && is_flush_due(shard_.find_topic(id.topic), log, end)) done = co_await log.await_synced(end);
+      if (done && turn) turn->note_synced();
       if (done) report_sync(*partition);
     }
   } else if (error == errc::offset_out_of_range) {
@@ -588,6 +644,7 @@ rt::task<void> fetch_lane::take_one(topic_id_partition id, replica::follower_pos
     known->second.open_responses = std::max(known->second.open_responses - 1, 0);
   }
   if (!is_appended) end_taking(id, no_offset, *progress);
+  if (const auto known = partitions_.find(id); done && known != partitions_.end()) check_lane(known->second);
   end_syncing(*progress);
 }
 

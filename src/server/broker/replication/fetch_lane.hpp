@@ -26,7 +26,15 @@
 
 namespace moldau::broker {
 
+class replica_fetcher;
 class shard;
+
+enum class lane_kind : std::uint8_t {
+  /// For replicas that are in sync, or about to be. The leader's high watermark waits for them.
+  current,
+  /// For those that are catching up. Their writes go through the disk's `storage::backlog_window`.
+  backlog,
+};
 
 /// One connection to a leader, over which this core's followers of some of its partitions fetch: one request after the
 /// other, in a session (KIP-227).
@@ -40,11 +48,13 @@ class shard;
 class fetch_lane {
  public:
   /// `checks` counts how often a request looks at a partition.
-  fetch_lane(shard& at, broker_id leader, sync_reporter& reporter, base::counter& checks);
+  fetch_lane(shard& at, replica_fetcher& owner, broker_id leader, lane_kind kind, sync_reporter& reporter,
+             base::counter& checks);
   fetch_lane(const fetch_lane&) = delete;
   fetch_lane& operator=(const fetch_lane&) = delete;
 
   [[nodiscard]] broker_id leader() const { return leader_; }
+  [[nodiscard]] lane_kind kind() const { return kind_; }
   void add(replica::partition& partition);
   void remove(const topic_id_partition& id);
   /// Call it at each change of the metadata or the configuration: the leader may have an address now, or this broker
@@ -82,6 +92,10 @@ class fetch_lane {
     failure_streak failures;
     /// When it last had all that the leader had committed.
     std::optional<rt::time_point> caught_up;
+    /// For a backlog: its lag at that time, and whether it has ever failed to shrink between two such checks.
+    std::optional<rt::time_point> lag_checked;
+    std::int64_t checked_lag = 0;
+    bool is_losing_ground = false;
     /// Its part of a response is being appended, or the log is being changed for it.
     bool is_taking = false;
     /// The responses whose part for it isn't yet appended and synced.
@@ -130,6 +144,11 @@ class fetch_lane {
   void end_taking(const topic_id_partition& id, offset appended_end, response_progress& progress);
   void end_syncing(response_progress& progress);
   void note_outcome(followed& one, const replica::follower_position& asked, const result<void>& done);
+  /// Whether a write of that size has to wait for the `storage::backlog_window`.
+  [[nodiscard]] bool must_yield(followed& one, std::size_t bytes);
+  /// Gives the partition to the other kind of lane if it has caught up, or fallen behind. `one` may be gone then.
+  void check_lane(followed& one);
+  [[nodiscard]] bool has_caught_up_lately(const followed& one) const;
   /// Call after a sync. Tells the leader of it if the waiting fetch doesn't.
   void report_sync(const replica::partition& partition);
   /// Replaces a waiting fetch that relies on reports.
@@ -152,7 +171,9 @@ class fetch_lane {
 
   shard& shard_;
   rt::world& world_;
+  replica_fetcher& owner_;
   broker_id leader_;
+  lane_kind kind_;
   sync_reporter& reporter_;
   rt::callback loss_listener_{[this] { on_reports_lost(); }};
   base::counter& checks_;
@@ -173,8 +194,8 @@ class fetch_lane {
   std::int32_t budgeted_bytes_ = 0;
   /// The memory of the responses whose records aren't synced yet.
   std::int64_t unsynced_bytes_ = 0;
-  /// The limit of the disk that the last response had to wait for, if any. A quiet partition's next record waits until
-  /// a whole response is appended, so the next one is no larger.
+  /// The limit or window of the disk that the last response had to wait for, if any. A quiet partition's next record
+  /// waits until a whole response is appended, so the next one is no larger.
   std::optional<std::uint64_t> overloaded_disk_bytes_;
   /// From the arrival of the last records until their sync.
   rt::duration sync_time_{};

@@ -1,7 +1,12 @@
 #include "server/broker/replication/isr_changes.hpp"
 
+#include <array>
 #include <chrono>
+#include <deque>
 #include <utility>
+
+#include "core/bytes/endian.hpp"
+#include "server/metadata/handover.hpp"
 
 namespace moldau::broker {
 namespace {
@@ -45,6 +50,8 @@ rt::task<bool> isr_changes::send(const proposals& what) {
   wire::protocol::alter_partition_request request;
   request.broker_id = around_.self;
   request.broker_epoch = around_.broker_epoch();
+  // The request views them.
+  std::deque<std::array<std::byte, sizeof(std::int32_t)>> successors;
   for (const auto& [key, one] : what) {
     if (request.topics.empty() || request.topics.back().topic_id != key.topic) {
       request.topics.emplace_back().topic_id = key.topic;
@@ -57,6 +64,10 @@ rt::task<bool> isr_changes::send(const proposals& what) {
     for (const auto& [id, epoch] : one.in_sync) {
       partition.new_isr_with_epochs.push_back({.broker_id = id, .broker_epoch = epoch});
     }
+    if (one.successor) {
+      bytes::store_be(successors.emplace_back().data(), one.successor->value());
+      partition.unknown_tags.push_back({.tag = metadata::successor_tag, .data = successors.back()});
+    }
   }
   const auto answer = co_await around_.ask(request);
   if (!answer || answer->message.error_code != errc::none) co_return false;
@@ -67,7 +78,9 @@ rt::task<bool> isr_changes::send(const proposals& what) {
       if (asked == what.end()) continue;
       const std::int32_t partition_epoch =
           one.error_code == errc::none ? one.partition_epoch : asked->second.partition_epoch;
-      around_.tell(id, {.error = one.error_code,
+      // A controller that knows no handovers finds nothing to change.
+      const bool is_ignored = one.error_code == errc::none && partition_epoch == asked->second.partition_epoch;
+      around_.tell(id, {.error = is_ignored ? errc::operation_not_attempted : one.error_code,
                         .now = {.leader = one.leader_id,
                                 .epoch = one.leader_epoch,
                                 .partition_epoch = partition_epoch,

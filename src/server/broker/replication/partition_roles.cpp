@@ -342,6 +342,7 @@ rt::task<void> partition_roles::open(const metadata::image& image, const metadat
                            .eligible = partition.eligible_leader_replicas,
                            .unclean_epoch = partition.unclean_epoch,
                            .adding = partition.adding_replicas,
+                           .is_handing_over = partition.is_handing_over,
                            .remote = image.find_remote_log(key)};
   co_await assign(key, std::move(role));
   if (partition.leader == no_broker && partition.replicas.size() > 1) hooks_.on_report_due();

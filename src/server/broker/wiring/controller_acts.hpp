@@ -38,7 +38,7 @@ auto act_on(metadata::controller& controller, const Request& request, [[maybe_un
   } else if constexpr (std::same_as<Request, broker_registration_request>) {
     return controller.register_broker(request, now_ms);
   } else if constexpr (std::same_as<Request, broker_heartbeat_request>) {
-    return controller.heartbeat(request, now_ms);
+    return controller.heartbeat(request, now_ms, arena);
   } else if constexpr (std::same_as<Request, assign_replicas_to_dirs_request>) {
     return controller.assign_replicas_to_dirs(request, now_ms);
   } else if constexpr (std::same_as<Request, alter_partition_request>) {

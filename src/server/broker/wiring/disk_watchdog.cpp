@@ -61,6 +61,17 @@ bool disk_watchdog::is_stalled(std::string_view path) const {
   return in != nullptr && in->is_stalled.load(std::memory_order_relaxed);
 }
 
+bool disk_watchdog::is_crawling(std::string_view path) const {
+  const watched_directory* in = find(path);
+  return in != nullptr && in->is_crawling.load(std::memory_order_relaxed);
+}
+
+void disk_watchdog::set_crawling(std::string_view directory, bool is_crawling) {
+  for (watched_directory& one : directories_) {
+    if (one.path == directory) one.is_crawling = is_crawling;
+  }
+}
+
 bool disk_watchdog::is_hung(std::string_view path) const {
   const watched_directory* in = find(path);
   return in != nullptr && in->waited >= options_.timeout;

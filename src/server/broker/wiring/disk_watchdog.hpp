@@ -25,7 +25,7 @@ namespace moldau::broker {
 /// Only the time in which the device completes no write counts. A disk that makes a call wait for five seconds while it
 /// keeps writing is merely slow.
 ///
-/// Lives on core 0; `is_stalled` may be called on any core.
+/// Lives on core 0; `is_stalled` and `is_crawling` may be called on any core.
 class disk_watchdog {
  public:
   struct options {
@@ -46,6 +46,9 @@ class disk_watchdog {
 
   /// `path` is a directory, or lies below one.
   [[nodiscard]] bool is_stalled(std::string_view path) const;
+  /// As `directory_health` has found (`crawl_detector`).
+  [[nodiscard]] bool is_crawling(std::string_view path) const;
+  void set_crawling(std::string_view directory, bool is_crawling);
   [[nodiscard]] bool is_hung(std::string_view path) const;
   /// A sentence; empty unless the directory is stalled.
   [[nodiscard]] std::string describe_stall(std::string_view path) const;
@@ -62,6 +65,7 @@ class disk_watchdog {
     /// The path with a trailing slash.
     std::string prefix;
     std::atomic<bool> is_stalled = false;
+    std::atomic<bool> is_crawling = false;
     std::string file_system_id;
     /// At the last check, if a call was pending then.
     std::optional<std::uint64_t> device_writes;

@@ -82,6 +82,7 @@ class metadata_service final {
     if (!leads()) return fail(errc::not_controller, "this node isn't the active controller");
     // The quorum writes records of its own when the voters change.
     controller_->skip_to(quorum().end_offset());
+    controller_->note_committed(quorum().high_watermark().value_or(offset(0)));
     auto out = handler(*controller_, log_.now_ms());
     if (!out.records.empty()) MOLDAU_TRY(log_.append(out.records));
     return std::move(out.response);

@@ -19,6 +19,7 @@
 #include "server/metadata/changes.hpp"
 #include "server/metadata/controller.hpp"
 #include "server/metadata/format.hpp"
+#include "server/metadata/handover.hpp"
 
 namespace moldau::metadata {
 
@@ -91,6 +92,7 @@ class cluster : public testing::Test {
       f.min_supported_version = range.min;
       f.max_supported_version = range.max;
     }
+    if (brokers_hand_over_) r.features.push_back({.name = handover_feature, .max_supported_version = 1});
     r.log_dirs.push_back(small_uuid(static_cast<std::uint8_t>(100 + id)));
     return r;
   }
@@ -101,7 +103,7 @@ class cluster : public testing::Test {
     r.broker_epoch = controller_->latest().find_broker(broker_id(id))->epoch;
     r.current_metadata_offset = offset(1'000'000);
     r.want_shut_down = want_shut_down;
-    return append(controller_->heartbeat(r, now_ms_)).response;
+    return append(controller_->heartbeat(r, now_ms_, arena_)).response;
   }
 
   /// Registers a broker and brings it up.
@@ -136,6 +138,8 @@ class cluster : public testing::Test {
   wire::arena arena_;
   std::size_t partitions_left_ = SIZE_MAX;
   std::function<bool(broker_id)> is_voter_;
+  /// Otherwise they register as Apache Kafka's do, and lose a lead at once.
+  bool brokers_hand_over_ = false;
   std::uint64_t random_ = 41;
   std::int64_t now_ms_ = 0;
   /// Every record that was written, and the types of those that the last call wrote.

@@ -105,17 +105,17 @@ TEST_F(ControllerBrokers, UnfencesABrokerThatHasReadItsRegistration) {
   r.broker_id = broker_id(1);
   r.broker_epoch = epoch;
   r.current_metadata_offset = offset(epoch - 1);
-  const auto behind = append(controller_->heartbeat(r, 0)).response;
+  const auto behind = append(controller_->heartbeat(r, 0, arena_)).response;
   EXPECT_TRUE(behind.is_fenced);
   EXPECT_FALSE(behind.is_caught_up);
   EXPECT_TRUE(last_.empty());
   r.current_metadata_offset = offset(epoch);
-  const auto caught_up = append(controller_->heartbeat(r, 0)).response;
+  const auto caught_up = append(controller_->heartbeat(r, 0, arena_)).response;
   EXPECT_FALSE(caught_up.is_fenced);
   EXPECT_TRUE(caught_up.is_caught_up);
   EXPECT_THAT(last_, ElementsAre(registration_change));
   r.broker_epoch = epoch + 1;
-  EXPECT_EQ(controller_->heartbeat(r, 0).response.error_code, errc::stale_broker_epoch);
+  EXPECT_EQ(controller_->heartbeat(r, 0, arena_).response.error_code, errc::stale_broker_epoch);
 }
 
 class ControllerDirectories : public cluster {
@@ -282,7 +282,7 @@ TEST_F(ControllerBrokers, KeepsTheIdOfAFencedBrokerThatStillSendsHeartbeats) {
   r.broker_id = broker_id(2);
   r.broker_epoch = controller_->latest().find_broker(broker_id(2))->epoch;
   r.want_fence = true;
-  EXPECT_TRUE(append(controller_->heartbeat(r, now_ms_)).response.is_fenced);
+  EXPECT_TRUE(append(controller_->heartbeat(r, now_ms_, arena_)).response.is_fenced);
   EXPECT_EQ(controller_->register_broker(registration(2, 9), now_ms_).response.error_code,
             errc::duplicate_broker_registration);
 }
@@ -295,10 +295,10 @@ TEST_F(ControllerBrokers, IgnoresAnOvertakenRequestForFencingOnlyFromAMoldauBrok
   r.want_fence = true;
   const std::vector<std::byte> no_reports = encode_replica_reports({});
   r.unknown_tags.push_back({.tag = replica_reports_tag, .data = no_reports});
-  EXPECT_FALSE(append(controller_->heartbeat(r, now_ms_)).response.is_fenced);
+  EXPECT_FALSE(append(controller_->heartbeat(r, now_ms_, arena_)).response.is_fenced);
   EXPECT_FALSE(controller_->latest().find_broker(broker_id(2))->fenced);
   r.unknown_tags.clear();
-  EXPECT_TRUE(append(controller_->heartbeat(r, now_ms_)).response.is_fenced);
+  EXPECT_TRUE(append(controller_->heartbeat(r, now_ms_, arena_)).response.is_fenced);
 }
 
 TEST_F(ControllerBrokers, LetsAProcessWithTheSameDirectoriesFollowOneWhoseConnectionEnded) {
@@ -360,7 +360,7 @@ TEST_F(ControllerBrokers, WaitsInAControlledShutdownUntilTheOthersKnowTheNewLead
     r.broker_epoch = controller_->latest().find_broker(broker_id(id))->epoch;
     r.current_metadata_offset = offset(at);
     r.want_shut_down = want_shut_down;
-    return append(controller_->heartbeat(r, now_ms_));
+    return append(controller_->heartbeat(r, now_ms_, arena_));
   };
   beat(2, 40, false);
   const auto first = beat(1, 40, true);

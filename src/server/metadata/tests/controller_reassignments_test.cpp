@@ -95,7 +95,7 @@ class ControllerReassignments : public cluster {
     r.broker_epoch = epoch_of(broker_id(id));
     r.current_metadata_offset = offset(1'000'000);
     r.unknown_tags.push_back({.tag = replica_reports_tag, .data = encoded});
-    append(controller_->heartbeat(r, now_ms_));
+    append(controller_->heartbeat(r, now_ms_, arena_));
   }
   std::size_t listed_topics() {
     return controller_->list_reassignments(wire::protocol::list_partition_reassignments_request{}, now_ms_, arena_)

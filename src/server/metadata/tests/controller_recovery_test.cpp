@@ -69,7 +69,7 @@ class ControllerRecovery : public cluster {
     r.broker_epoch = broker_epoch(id);
     r.current_metadata_offset = offset(1'000'000);
     r.unknown_tags.push_back({.tag = replica_reports_tag, .data = encoded});
-    ASSERT_EQ(append(controller_->heartbeat(r, now_ms_)).response.error_code, errc::none);
+    ASSERT_EQ(append(controller_->heartbeat(r, now_ms_, arena_)).response.error_code, errc::none);
   }
   /// All brokers crash; these return, in the order of their ids, and report their logs.
   void crash_and_return(const std::map<std::int32_t, log_state>& back) {

@@ -92,7 +92,7 @@ TEST_F(FeatureLevels, ARunningBrokerThatRegistersOtherListenersKeepsItsState) {
       .broker_id = broker_id(2),
       .broker_epoch = controller_->latest().find_broker(broker_id(2))->epoch,
       .cordoned_log_dirs = registration(2).log_dirs};
-  append(controller_->heartbeat(cordon, 0));
+  append(controller_->heartbeat(cordon, 0, arena_));
   broker_registration expected = *controller_->latest().find_broker(broker_id(2));
   ASSERT_TRUE(expected.cordoned_directories);
   auto again = registration(2);

@@ -169,6 +169,76 @@ class ReplicationTest : public ::testing::Test {
   leader_epoch unclean_epoch = no_leader_epoch;
 };
 
+/// Broker 1 leads, and has acknowledged a record that no follower has.
+class HandoverTest : public ReplicationTest {
+ protected:
+  HandoverTest() {
+    elect(1, 0, {1, 2, 3});
+    EXPECT_EQ(append(1, "early", false), errc::none);
+    of(1).note_early_records(offset(1));
+    settle();
+  }
+
+  void tell(bool is_handing_over) {
+    assignment now = of(1).state();
+    now.partition_epoch = ++partition_epoch;
+    now.is_handing_over = is_handing_over;
+    simulator.run(host, of(1).assume(now));
+  }
+};
+
+TEST_F(HandoverTest, TheLeaderNamesTheNextReplicaOnceItHasTheEarlyRecords) {
+  tell(true);
+  EXPECT_TRUE(of(1).is_leaving());
+  catch_up(3, 1);
+  EXPECT_THAT(proposals, IsEmpty());
+  catch_up(2, 1);
+  ASSERT_EQ(proposals.size(), 1U);
+  EXPECT_EQ(proposals[0].successor, broker_id(2));
+  EXPECT_EQ(proposals[0].in_sync.size(), 3U);
+}
+
+TEST_F(HandoverTest, AStuckSuccessorIsRefusedAndLeavesTheInSyncReplicas) {
+  tell(true);
+  catch_up(3, 1);
+  simulator.run_for(partition::handover_time_max);
+  ASSERT_EQ(proposals.size(), 1U);
+  EXPECT_EQ(proposals[0].successor, no_broker);
+  EXPECT_THAT(proposals[0].in_sync,
+              ElementsAre(isr_proposal::member{broker_id(1), -1}, isr_proposal::member{broker_id(3), 103}));
+  EXPECT_TRUE(of(1).is_leaving());
+  tell(false);
+  EXPECT_FALSE(of(1).is_leaving());
+}
+
+TEST_F(HandoverTest, AControllerThatIgnoresTheSuccessorEndsTheHandover) {
+  tell(true);
+  catch_up(2, 1);
+  of(1).decided({.error = errc::operation_not_attempted, .now = {.partition_epoch = partition_epoch}});
+  EXPECT_FALSE(of(1).is_leaving());
+}
+
+TEST_F(HandoverTest, AStoppingLeaderNamesAnyFollowerThatHasEverything) {
+  replicas[0]->around.is_leaving = true;
+  EXPECT_TRUE(of(1).has_only_copy());
+  of(1).name_any_successor();
+  EXPECT_THAT(proposals, IsEmpty());
+  catch_up(3, 1);
+  EXPECT_FALSE(of(1).has_only_copy());
+  EXPECT_TRUE(of(1).has_lagging_candidate());
+  of(1).name_any_successor();
+  ASSERT_EQ(proposals.size(), 1U);
+  EXPECT_EQ(proposals[0].successor, broker_id(3));
+}
+
+TEST_F(HandoverTest, ANewLeaderAnswersForItsPredecessorsEarlyRecords) {
+  catch_up(2, 1);
+  elect(2, 1, {2, 3});
+  EXPECT_TRUE(of(2).has_lagging_candidate());
+  catch_up(3, 2);
+  EXPECT_FALSE(of(2).has_lagging_candidate());
+}
+
 /// Broker 2 follows a compacted log, and gets its responses by hand.
 class CompactedReplicaTest : public ReplicationTest {
  protected:
