@@ -9,7 +9,7 @@ cluster.memory.spread, cluster.memory, cluster.{p99,p50}, cluster.paced.{rate,cp
 cluster.floor.{java,librdkafka}.{100b,1k}, cluster.floor.spread, cluster.limit, cluster.limit.cpu_per_gb,
 shape.{steady,fan_out}.{p50,p99,p999,cpu_per_gb}, shape.backlog.{drain,produce_p99},
 {rented,container}.{node,cluster}.{8p.share,200p.share,overload.share,overload.quiet_p99},
-rented.start.{first_p99,later_p99}, shape.trickle.share,
+rented.start.{first_p99,later_p99}, routine.{restart.lost,catch_up.quiet_p99,crawl.seconds}, shape.trickle.share,
 share.{per_cpu,rate}, tiered.{read,produce}, cluster.failover, and
 beside 10,000 idle partitions cluster.many.{write_cost,failover}.
 docs/internals/benchmarks.md defines the published ones. The others:
@@ -33,6 +33,7 @@ Aims, as ours ÷ Kafka's: pinned rate ≥ 3.5 and cpu_per_gb ≤ 0.18;
 produce ≥ 2, or 0.9 of the client's or the disk's limit; spread.produce ≥ 2;
 transactions ≥ 1.5; cpu_per_gb ≤ 0.25; p99 ≤ 0.5; memory ≤ 0.1; limit ≥ 3; failover ≤ 0.15; many.failover ≤ 0.2. Of the
 rows with other baselines: floor ≤ 1.3; many.write_cost ≤ 1.2; tiered.read ≥ 0.7; tiered.produce ≥ 0.85.
+Without a baseline: routine.restart.lost 0; routine.catch_up.quiet_p99 ≤ 300 ms; routine.crawl.seconds ≤ 45.
 """
 
 import argparse
@@ -49,8 +50,8 @@ from collections.abc import Iterator, Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
-from bench import (broker_limit, chart, floor, in_sync, machine, method, pinned, rented, safe_disk, shapes, shares,
-                   tiering, transactions, warm_peer)
+from bench import (broker_limit, chart, floor, in_sync, machine, method, pinned, rented, routine, safe_disk, shapes,
+                   shares, tiering, transactions, warm_peer)
 from bench.figures import LIMIT, OURS, add_peers_option, make_parser
 from testbed import ROOT, install
 from testbed.node import BrokerFailed, new_cluster_id
@@ -385,6 +386,8 @@ class ClusterBench(warm_peer.WarmPeerFigures):
                        safe_disk.topic_bytes_max(self.options))
         rented.measure(self, [who for who in self.clusters if who != FLUSHING],
                        functools.partial(make_cluster, self.options, self.folder / "rented"))
+        routine.measure(self, [who for who in self.clusters if who != FLUSHING],
+                        functools.partial(make_cluster, self.options, self.folder / "routine"))
         is_paced = self.wanted(*PACED_ROWS)
         for name, load in WORKLOADS.items():
             sets_rate = name == "java.1k" and is_paced and not self.options.rate
