@@ -7,7 +7,7 @@ list(TRANSFORM first REPLACE ".*/" "")
 list(FILTER first EXCLUDE REGEX "^(acknowledgement_queue|acquired_records|admin|group_member.cpp|share_|transactional_processor)")
 moldau_library(client DEPS peer java_pattern SOURCES ${parts} TEST_DEPS sim client_factory fake_broker_factory
                FIRST ${first}
-               COLD . HOT producer/accumulator consumer/consumer.cpp consumer/consumer_fetch consumer/consumer_give
+               COLD . HOT producer/accumulator consumer/consumer.cpp consumer/consumer_fetch
                           consumer/consumer_impl consumer/consumer_poll consumer/fetch handler_queue
                           producer/partitioning producer/producer.cpp producer/producer_batch producer/producer_impl
                           producer/producer_reports producer/producer_requests producer/producer_send

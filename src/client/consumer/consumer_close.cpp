@@ -2,25 +2,8 @@
 #include <utility>
 
 #include "client/consumer/consumer_impl.hpp"
-#include "core/wire/protocol/fetch_request.hpp"
-#include "core/wire/protocol/fetch_response.hpp"
 
 namespace moldau::client {
-
-/// Tells brokers that their fetch sessions aren't needed any more. They find out by themselves too, only later.
-rt::task<void> consumer::impl::end_fetch_sessions() {
-  constexpr std::int64_t timeout_ms = 1'000;
-  for (auto& [id, broker] : brokers_) {
-    if (broker.busy || !broker.session.is_open() || !cluster_->is_reachable(id)) continue;
-    wire::protocol::fetch_request request{.max_wait_ms = 0, .min_bytes = 0, .max_bytes = 0};
-    broker.session.end(request);
-    const auto to = co_await cluster_->broker(id, link_use::fetch);
-    if (to) {
-      static_cast<void>(co_await (*to)->call<wire::protocol::fetch_response>(
-          std::move(request), {.timeout_ms = timeout_ms, .version_max = fetch_version_max}));
-    }
-  }
-}
 
 rt::task<void> consumer::impl::commit_at_close() {
   const auto self = shared_from_this();
@@ -97,7 +80,7 @@ rt::task<void> consumer::impl::say_goodbye(close_options how, rt::time_point dea
       co_await group->session->leave("the consumer is being closed", how.stay == group_stay::leave);
     }
   }
-  co_await end_fetch_sessions();
+  co_await fetcher_.end_sessions();
 }
 
 rt::task<result<void>> consumer::impl::close(close_options how, bool tells) {
@@ -118,6 +101,8 @@ rt::task<result<void>> consumer::impl::close(close_options how, bool tells) {
   if (!tells) stop_telling();
   const bool was_open = !is_closing();
   advance_to(lifecycle::closing);
+  fetcher_.stop();
+  buffer_.stop();
   // The rest of the time is for leaving the group.
   if (was_open && is_subscribed()) subscribed()->leave_by = deadline - (deadline - began) / 10;
   // A round would call the assignor, which may refer to the same objects as the listener.

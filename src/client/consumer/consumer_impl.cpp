@@ -15,6 +15,8 @@ consumer::impl::impl(consumer_options options)
       runtime_(options_.client),
       cluster_(std::make_shared<cluster>(runtime_.world(), options_.client)),
       committer_(options_, cluster_, assigned_, running_, *this),
+      buffer_(runtime_.world(), assigned_, running_, *this),
+      fetcher_(options_, cluster_, assigned_, buffer_, running_, *this),
       assignors_(options_.assignors),
       poll_size_(wait_time(options_.max_poll_interval_ms)) {
   if (assignors_.empty()) assignors_ = {range_assignor(), cooperative_sticky_assignor()};
@@ -54,7 +56,7 @@ void consumer::impl::fail_with(error why) {
     cluster_->log(log_severity::warn, why.message);
   } else if (!failure_) {
     failure_ = std::move(why);
-    failed_before_part_ = next_part_;
+    failed_before_part_ = buffer_.next_part_number();
   }
   news_.notify_all();
 }
@@ -122,17 +124,17 @@ rt::task<result<void>> consumer::impl::check_partitions_exist(
   for (const std::string& name : topics) {
     MOLDAU_CO_TRY_ASSIGN(const topic_view* topic, co_await cluster_->topic(name, options_.allow_auto_create_topics,
                                                                            options_.client.api_timeout_ms));
-    const auto is_missing = [&](const auto& entry) {
-      return entry.first.topic == name && !topic->partitions.contains(entry.first.partition);
-    };
-    auto missing = std::ranges::find_if(positions, is_missing);
-    if (missing != positions.end()) {
+    const auto of_topic = std::ranges::subrange(positions.lower_bound({name, partition_id(INT32_MIN)}),
+                                                positions.upper_bound({name, partition_id(INT32_MAX)}));
+    const auto is_missing = [&](const auto& entry) { return !topic->partitions.contains(entry.first.partition); };
+    auto missing = std::ranges::find_if(of_topic, is_missing);
+    if (missing != of_topic.end()) {
       // The topic may have grown since it was last asked about.
       cluster_->view().forget(name);
       MOLDAU_CO_TRY_ASSIGN(topic, co_await cluster_->topic(name, false, options_.client.api_timeout_ms));
-      missing = std::ranges::find_if(positions, is_missing);
+      missing = std::ranges::find_if(of_topic, is_missing);
     }
-    if (missing != positions.end()) {
+    if (missing != of_topic.end()) {
       co_return std::unexpected(no_partition(name, missing->first.partition, topic->partitions.size()));
     }
   }
@@ -308,7 +310,7 @@ rt::task<result<std::vector<std::string>>> consumer::impl::subscription() {
 /// The application has set the position.
 void consumer::impl::on_seek(consumed_partition& state) {
   state.is_sought = true;
-  if (!bodies_->is_interrupted) return;
+  if (!buffer_.bodies().is_interrupted) return;
   // It has dealt with the exception.
   std::erase_if(poll_starts_, [&](const auto& start) { return *start.first == state.of(); });
 }
@@ -321,7 +323,8 @@ rt::task<result<void>> consumer::impl::seek(topic_partition partition, log_posit
   cluster_->view().saw_epoch(partition.topic, partition.partition, to.epoch);
   state->seek(to, next_round_++);
   on_seek(*state);
-  pump();
+  // A pump visits all partitions, so thousands of seeks would take quadratic time.
+  if (!state->paused || state->current() != phase::ready) pump();
   co_return result<void>();
 }
 
@@ -341,7 +344,7 @@ rt::task<result<void>> consumer::impl::seek_to_times(std::map<topic_partition, s
 rt::task<result<void>> consumer::impl::pause(std::vector<topic_partition> partitions, bool paused) {
   for (const topic_partition& partition : partitions) MOLDAU_CO_TRY(assigned(partition));
   for (const topic_partition& partition : partitions) assigned_.at(partition).paused = paused;
-  open_ahead();
+  buffer_.open_ahead();
   news_.notify_all();
   pump();
   co_return result<void>();

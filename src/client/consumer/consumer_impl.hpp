@@ -16,9 +16,8 @@
 #include "client/cluster/cluster.hpp"
 #include "client/consumer/committer.hpp"
 #include "client/consumer/consumer_partition.hpp"
-#include "client/consumer/fetch_answer.hpp"
-#include "client/consumer/fetch_session.hpp"
-#include "client/consumer/fetched.hpp"
+#include "client/consumer/fetch_buffer.hpp"
+#include "client/consumer/fetcher.hpp"
 #include "client/consumer/poll_size.hpp"
 #include "client/consumer/subscription.hpp"
 #include "client/group/consumer_session.hpp"
@@ -59,13 +58,14 @@ enum class poll_use : std::uint8_t { call, loop };
 /// A consumer's state, all on the client's thread: what is assigned, what is on its way, what waits to be polled.
 ///
 /// Its parts, a file each: what the application calls (consumer_impl), polls (consumer_poll), finding positions
-/// (consumer_positions), starts without a commit (consumer_starts), fetching and decoding (consumer_fetch,
-/// consumer_give), membership in a group (consumer_group), a static member's return (consumer_static), what the
+/// (consumer_positions), starts without a commit (consumer_starts), calls of the `fetcher`
+/// (consumer_fetch), membership in a group (consumer_group), a static member's return (consumer_static), what the
 /// application is told of its group (consumer_listener), calls of the `committer` (consumer_commit), and the end
 /// (consumer_close).
 class consumer::impl final : public group_user,
                              public assignment_user,
                              public commit_user,
+                             public fetch_user,
                              public std::enable_shared_from_this<consumer::impl> {
  public:
   explicit impl(consumer_options options);
@@ -162,35 +162,6 @@ class consumer::impl final : public group_user,
     ended,
   };
 
-  /// Fetched records that wait to be polled.
-  struct part {
-    std::uint64_t number = 0;
-    std::shared_ptr<const topic_partition> of;
-    std::uint64_t round = 0;
-    std::size_t bytes = 0;
-    /// None while a worker opens more of it.
-    std::optional<fetched_partition> fetched;
-    bool is_compressed = false;
-    /// Whether the partition ends behind it.
-    bool is_end = false;
-    /// What has been opened and not been given out whole.
-    body_ptr opened;
-    /// What of `opened` has been given out.
-    std::size_t given = 0;
-    std::optional<error> wrong;
-  };
-  /// Fetches from one broker, one at a time. What they are made of is used again from one to the next.
-  struct broker_fetches {
-    fetch_session session;
-    bool busy = false;
-    std::vector<fetch_ask> asks;
-    /// Of what is asked: partitions may go while the request does.
-    std::vector<std::shared_ptr<const topic_partition>> names;
-    /// The topics in `names`, sorted by id. Empty if one has no id: then the request names all by name.
-    std::vector<std::pair<topic_id, std::string_view>> topics;
-    wire::protocol::fetch_request request;
-  };
-
   /// A poll that the application has asked for, on its way to the client's thread.
   struct asked_poll {
     promise<polled> to;
@@ -239,7 +210,7 @@ class consumer::impl final : public group_user,
   void on_seek(consumed_partition& state);
   /// The number of the poll that is under way, or else of the next.
   [[nodiscard]] std::uint64_t coming_poll() const { return committer_.polls() + (poll_ == nullptr ? 1 : 0); }
-  void fail_with(error why);
+  void fail_with(error why) override;
   void drop_partitions(const std::vector<topic_partition>& which, bool are_lost = false);
   [[nodiscard]] std::vector<topic_partition> held() const;
   void advance_to(lifecycle next) { lifecycle_ = std::max(lifecycle_, next); }
@@ -273,6 +244,7 @@ class consumer::impl final : public group_user,
   void on_wakeup();
   rt::task<void> poll(promise<polled> to, std::chrono::milliseconds timeout, poll_use use);
   rt::task<result<polled>> wait_for_records(poll_call& call);
+  [[nodiscard]] std::size_t poll_records_max() const;
   void end_cancelled_poll();
   void report_poll(rt::time_point until);
   void mark_seen_except(const unread_records& unread);
@@ -305,26 +277,14 @@ class consumer::impl final : public group_user,
 
   // consumer_fetch.cpp
   void pump();
-  rt::task<void> fetch(broker_id from, std::uint64_t id);
-  rt::task<result<fetch_answer>> ask_for_records(broker_id from, const broker_fetches& at);
-  void take_answer(broker_id from, std::uint64_t id, const fetch_answer& answer);
-  void take_partition(broker_id from, consumed_partition& state, const fetch_answer::partition_data& data,
-                      const shared_bytes& bytes);
-  void follow_redirect(consumed_partition& state, broker_id to);
-  void take_error(broker_id from, consumed_partition& state, const fetch_answer::partition_data& data);
   [[nodiscard]] std::set<std::string> leaderless() const;
   void tell_of_trouble(const std::string& name);
   rt::task<void> refresh_leaders();
-  void open_ahead();
-  rt::task<void> open_on_worker(std::uint64_t number, fetched_partition what);
-  [[nodiscard]] bool is_current(const part& of);
-  [[nodiscard]] bool is_failure_due();
-  result<void> give(polled& into);
-  bool give_from(part& from, consumed_partition& state, std::size_t most, polled& into);
-  std::size_t drop_part(std::size_t index);
-  void make_room();
-  void reach_end(consumed_partition& state);
-  rt::task<void> end_fetch_sessions();
+  [[nodiscard]] std::uint64_t next_round() override { return next_round_++; }
+  void on_fetch_ended() override;
+  void on_records_opened() override { news_.notify_all(); }
+  void on_next_batch(const consumed_partition& state) override;
+  void on_out_of_range(consumed_partition& state) override;
 
   // consumer_group.cpp
   rt::task<void> prepare() override;
@@ -418,6 +378,8 @@ class consumer::impl final : public group_user,
   subscription_state subscription_;
   consumed_partitions assigned_;
   committer committer_;
+  fetch_buffer buffer_;
+  fetcher fetcher_;
   /// Each topic's id before its last re-creation; without one, its current id.
   std::map<std::string, topic_id> previous_ids_;
   /// Each topic's id as last seen, so that a re-creation is reported once.
@@ -430,23 +392,7 @@ class consumer::impl final : public group_user,
   /// The cluster that `consumed_partition::has_fetched` refers to.
   std::string fetched_cluster_;
   std::uint64_t next_round_ = 1;
-  std::uint64_t next_request_ = 1;
-  std::map<broker_id, broker_fetches> brokers_;
-  /// In the order of their coming; those before `first_part_` have gone.
-  std::vector<part> parts_;
-  std::size_t first_part_ = 0;
-  std::uint64_t next_part_ = 1;
-  std::size_t buffered_bytes_ = 0;
   bool refreshing_ = false;
-  /// Until then fetches name no rack, so that leaders serve them: the replica in the rack can't be reached.
-  rt::time_point ignore_rack_until_{};
-  std::shared_ptr<body_pool> bodies_ = std::make_shared<body_pool>();
-  /// One for what is opened here, one for what a worker opens.
-  decode_context decoding_here_;
-  std::shared_ptr<decode_context> decoding_there_ = std::make_shared<decode_context>();
-  bool opening_ = false;
-  /// Reached since the last poll, or left behind by now.
-  std::vector<topic_partition> ends_;
   std::optional<error> failure_;
   /// The first part that was fetched after it.
   std::uint64_t failed_before_part_ = 0;

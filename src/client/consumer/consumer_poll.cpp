@@ -97,11 +97,7 @@ void consumer::impl::take_back(result<polled> what) {
     return;
   }
   rewind(unread_of(*what));
-  for (topic_partition& end : what->ends) {
-    const auto at = assigned_.find(end);
-    if (at == assigned_.end() || !at->second.reported_end || std::exchange(at->second.is_end_untold, true)) continue;
-    ends_.push_back(std::move(end));
-  }
+  for (topic_partition& end : what->ends) buffer_.repeat_end(std::move(end));
 }
 
 /// Begins a call that goes on from what the application has seen: `unread` by its loop, and of the last poll nothing if
@@ -129,8 +125,8 @@ void consumer::impl::rewind_interrupted(const interruption& what) {
     at->second.rewind(to, next_round_++);
   };
   if (what.loop_record) rewind_to(what.loop_record->first, {.offset = what.loop_record->second});
-  const bool is_abandoned = what.is_exiting && bodies_->batches_held > 0;
-  if (!what.is_unwinding && !is_abandoned && !bodies_->is_interrupted) return;
+  const bool is_abandoned = what.is_exiting && buffer_.bodies().batches_held > 0;
+  if (!what.is_unwinding && !is_abandoned && !buffer_.bodies().is_interrupted) return;
   for (const auto& [partition, start] : poll_starts_) rewind_to(*partition, start);
 }
 
@@ -174,7 +170,7 @@ rt::task<void> consumer::impl::poll(promise<polled> to, std::chrono::millisecond
   poll_size_.on_next_poll(runtime_.world().now());
   poll_starts_.clear();
   commits_since_poll_.clear();
-  bodies_->is_interrupted = false;
+  buffer_.bodies().is_interrupted = false;
   // One that still waits ends: its caller doesn't.
   news_.notify_all();
   // What was polled before is done with: it may be committed, and given up.
@@ -218,6 +214,12 @@ void consumer::impl::on_poll_returned(const result<polled>& got, poll_use use) {
   });
 }
 
+std::size_t consumer::impl::poll_records_max() const {
+  if (options_.poll_records_max != 0) return options_.poll_records_max;
+  // Without a group there is no deadline to miss, and nothing to commit.
+  return options_.group_id ? poll_size_.limit() : SIZE_MAX;
+}
+
 rt::task<result<polled>> consumer::impl::wait_for_records(poll_call& call) {
   polled out;
   while (true) {
@@ -241,13 +243,16 @@ rt::task<result<polled>> consumer::impl::wait_for_records(poll_call& call) {
     } else {
       if (listener_failure_) co_return std::unexpected(*std::exchange(listener_failure_, std::nullopt));
       if (auto why = group_error()) co_return std::unexpected(*std::move(why));
-      if (is_failure_due()) co_return std::unexpected(*std::exchange(failure_, std::nullopt));
+      // A failure comes after the records that were fetched before it, but doesn't wait for later ones.
+      if (failure_ && !buffer_.has_readable_before(failed_before_part_))
+        co_return std::unexpected(*std::exchange(failure_, std::nullopt));
       if (has_resets_) apply_resets();
-      const std::size_t before = buffered_bytes_;
+      const std::size_t before = buffer_.bytes();
       // Another member may own the partitions once the session has expired.
-      if (!is_subscribed() || subscribed()->session->is_alive(now)) MOLDAU_CO_TRY(give(out));
+      if (!is_subscribed() || subscribed()->session->is_alive(now))
+        MOLDAU_CO_TRY(buffer_.give(out, poll_records_max()));
       // Some records are nothing for a reader: those of aborted transactions, or from before a seek.
-      bool was_in_vain = out.empty() && buffered_bytes_ < before;
+      bool was_in_vain = out.empty() && buffer_.bytes() < before;
       if (!options_.interceptors.empty() && !out.batches.empty()) {
         intercept(out);
         // They may have taken all of it.

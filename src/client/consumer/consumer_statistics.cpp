@@ -3,7 +3,7 @@
 namespace moldau::client {
 
 void consumer::impl::add_to(client::statistics& into) const {
-  into.prefetched_bytes = buffered_bytes_;
+  into.prefetched_bytes = buffer_.bytes();
   into.rebalances = rebalances_;
   into.group_id = options_.group_id.value_or("");
   if (is_subscribed()) into.group_state = subscribed()->session->state_name();

@@ -1,40 +1,66 @@
+#include "client/consumer/fetch_buffer.hpp"
+
 #include <algorithm>
+#include <span>
 #include <utility>
 
-#include "client/consumer/consumer_impl.hpp"
+#include "client/consumer/poll_size.hpp"
 
 namespace moldau::client {
 
 namespace {
 
-/// A poll gives about so much, so that what it decodes is still in the processor's cache when it is looked at, and yet
-/// the way from the application's thread and back is no cost.
+/// A poll's records should still be in the processor's cache when the application reads them, and yet be enough to
+/// outweigh the change of threads.
 constexpr std::size_t poll_bytes = std::size_t{8} << 20U;
 constexpr std::size_t poll_records = poll_size::most_records;
-/// Compressed parts are opened so far ahead of the polls, and so much at a time, counted decompressed: a mebibyte may
-/// hold a hundred of them.
+/// Both count decompressed bytes, because a part may grow a hundredfold.
 constexpr std::size_t opened_ahead_bytes = std::size_t{4} << 20U;
 constexpr std::size_t opened_at_once_bytes = std::size_t{2} << 20U;
 
 }  // namespace
 
-bool consumer::impl::is_current(const part& of) {
-  return state_of(*of.of, of.round) != nullptr;
+consumed_partition* fetch_buffer::state_of(const part& one) const {
+  const auto found = assigned_.find(*one.of);
+  return found == assigned_.end() || found->second.round() != one.round ? nullptr : &found->second;
 }
 
-/// A failure comes behind what was fetched before it, and not behind all that there is to read elsewhere.
-bool consumer::impl::is_failure_due() {
-  if (!failure_) return false;
-  for (std::size_t i = first_part_; i < parts_.size() && parts_[i].number < failed_before_part_; ++i) {
-    const consumed_partition* const state = state_of(*parts_[i].of, parts_[i].round);
-    if (state != nullptr && !state->paused && !state->leaving) return false;
+bool fetch_buffer::is_readable(const part& one) const {
+  const consumed_partition* const state = state_of(one);
+  return state != nullptr && !state->paused && !state->leaving;
+}
+
+bool fetch_buffer::has_readable_before(std::uint64_t part_number) const {
+  for (std::size_t i = first_part_; i < parts_.size() && parts_[i].number < part_number; ++i) {
+    if (is_readable(parts_[i])) return true;
   }
-  return true;
+  return false;
 }
 
-/// Returns where the next part stands then.
-std::size_t consumer::impl::drop_part(std::size_t index) {
-  buffered_bytes_ -= parts_[index].bytes;
+bool fetch_buffer::has_records_of(const topic_partition& partition) const {
+  return std::ranges::any_of(std::span(parts_).subspan(first_part_),
+                             [&](const part& one) { return *one.of == partition && state_of(one) != nullptr; });
+}
+
+void fetch_buffer::add(consumed_partition& state, fetched_partition records, std::size_t bytes,
+                       const batches_summary& summary, bool is_end) {
+  MOLDAU_ASSERT(summary.end > state.fetch_position().offset);
+  bytes_ += bytes;
+  state.received.bytes += bytes;
+  parts_.push_back({.number = next_part_++,
+                    .of = state.name(),
+                    .round = state.round(),
+                    .bytes = bytes,
+                    .fetched = std::move(records),
+                    .is_compressed = summary.is_compressed,
+                    .is_end = is_end});
+  state.fetched({summary.end, summary.last_epoch});
+}
+
+/// Returns the next part's index.
+std::size_t fetch_buffer::drop_part(std::size_t index) {
+  MOLDAU_ASSERT(index >= first_part_ && bytes_ >= parts_[index].bytes);
+  bytes_ -= parts_[index].bytes;
   if (index != first_part_) {
     parts_.erase(parts_.begin() + static_cast<std::ptrdiff_t>(index));
     return index;
@@ -45,56 +71,54 @@ std::size_t consumer::impl::drop_part(std::size_t index) {
     parts_.erase(parts_.begin(), parts_.begin() + static_cast<std::ptrdiff_t>(first_part_));
     first_part_ = 0;
   }
+  MOLDAU_ASSERT(!parts_.empty() || bytes_ == 0);
   return first_part_;
 }
 
-/// What partitions have waiting that are paused, or about to go, mustn't keep the others from being fetched: if need be
-/// it is fetched again later.
-void consumer::impl::make_room() {
-  for (std::size_t i = first_part_; i < parts_.size(); ++i) {
-    const consumed_partition* state = state_of(*parts_[i].of, parts_[i].round);
-    if (state != nullptr && !state->paused && !state->leaving) return;
-  }
+void fetch_buffer::make_room() {
+  if (has_readable_before(next_part_)) return;
   while (first_part_ < parts_.size()) {
-    if (consumed_partition* state = state_of(*parts_[first_part_].of, parts_[first_part_].round)) {
-      state->rewind(state->position(), next_round_++);
+    if (consumed_partition* state = state_of(parts_[first_part_])) {
+      state->rewind(state->position(), user_.next_round());
     }
     drop_part(first_part_);
   }
 }
 
-/// All that there is of a partition has been given.
-void consumer::impl::reach_end(consumed_partition& state) {
+void fetch_buffer::reach_end(consumed_partition& state) {
   if (state.reported_end == state.position().offset) return;
   state.reported_end = state.position().offset;
   if (!std::exchange(state.is_end_untold, true)) ends_.push_back(state.of());
 }
 
-/// Decompressing is left to a worker, one part at a time, while records are fetched and looked at.
-void consumer::impl::open_ahead() {
-  if (opening_ || is_closing()) return;
+void fetch_buffer::repeat_end(topic_partition partition) {
+  const auto at = assigned_.find(partition);
+  if (at == assigned_.end() || !at->second.reported_end || std::exchange(at->second.is_end_untold, true)) return;
+  ends_.push_back(std::move(partition));
+}
+
+void fetch_buffer::open_ahead() {
+  if (is_opening_ || is_stopped_) return;
   std::size_t ahead = 0;
   for (std::size_t i = first_part_; i < parts_.size() && ahead < opened_ahead_bytes; ++i) {
     part& next = parts_[i];
-    if (!next.is_compressed) continue;
-    // What isn't to be given now mustn't keep what is behind it.
-    const consumed_partition* const state = state_of(*next.of, next.round);
-    if (state == nullptr || state->paused || state->leaving) continue;
+    if (!next.is_compressed || !is_readable(next)) continue;
     if (next.opened) ahead += next.opened->bytes;
     if (next.opened || !next.fetched || next.fetched->is_done()) continue;
-    opening_ = true;
+    is_opening_ = true;
     fetched_partition what = *std::exchange(next.fetched, std::nullopt);
-    running_.spawn(open_on_worker(next.number, std::move(what)));
+    tasks_.spawn(open_on_worker(next.number, std::move(what)));
     return;
   }
 }
 
-rt::task<void> consumer::impl::open_on_worker(std::uint64_t number, fetched_partition what) {
-  const auto self = shared_from_this();
+rt::task<void> fetch_buffer::open_on_worker(std::uint64_t number, fetched_partition what) {
+  const auto self = user_.keep_alive();
+  MOLDAU_ASSERT(is_opening_);
   std::optional<error> wrong;
-  body_ptr opened = co_await runtime_.world().offload(
-      [&] { return what.open(*bodies_, *decoding_there_, wrong, opened_at_once_bytes); });
-  opening_ = false;
+  body_ptr opened =
+      co_await world_.offload([&] { return what.open(*bodies_, decoding_on_worker_, wrong, opened_at_once_bytes); });
+  is_opening_ = false;
   const auto found = std::ranges::find(parts_, number, &part::number);
   if (found != parts_.end()) {
     found->fetched = std::move(what);
@@ -102,21 +126,16 @@ rt::task<void> consumer::impl::open_on_worker(std::uint64_t number, fetched_part
     found->wrong = std::move(wrong);
   }
   open_ahead();
-  news_.notify_all();
+  user_.on_records_opened();
 }
 
-/// Puts what waits into `into`, about `poll_bytes` or `poll_records`, or `poll_records_max` records of it. A batch that
-/// can't be opened is left where it is, behind those that can.
-result<void> consumer::impl::give(polled& into) {
-  std::size_t most = options_.poll_records_max;
-  // Without a group there is no deadline to miss, and nothing to commit.
-  if (most == 0) most = options_.group_id ? poll_size_.limit() : SIZE_MAX;
+result<void> fetch_buffer::give(polled& into, std::size_t most) {
   const std::size_t enough = std::min(most, poll_records);
   std::size_t bytes = 0;
   if (first_part_ < parts_.size()) into.batches.reserve(std::min<std::size_t>(parts_.size() - first_part_, 16));
   for (std::size_t i = first_part_; i < parts_.size() && bytes < poll_bytes && into.records() < enough;) {
     part& next = parts_[i];
-    consumed_partition* const state = state_of(*next.of, next.round);
+    consumed_partition* const state = state_of(next);
     if (state == nullptr) {
       i = drop_part(i);
       continue;
@@ -126,7 +145,7 @@ result<void> consumer::impl::give(polled& into) {
       continue;
     }
     if (!next.opened) {
-      // A worker's turn.
+      // The worker opens it.
       if (next.is_compressed) break;
       next.opened = next.fetched->open(*bodies_, decoding_here_, next.wrong);
     }
@@ -146,7 +165,7 @@ result<void> consumer::impl::give(polled& into) {
   }
   open_ahead();
   for (topic_partition& end : ends_) {
-    // One that a seek, or a new assignment, has left behind is none any more.
+    // A seek or a new assignment clears the mark.
     const auto at = assigned_.find(end);
     if (at != assigned_.end() && std::exchange(at->second.is_end_untold, false)) into.ends.push_back(std::move(end));
   }
@@ -154,8 +173,8 @@ result<void> consumer::impl::give(polled& into) {
   return {};
 }
 
-/// True once all of the part has been given.
-bool consumer::impl::give_from(part& from, consumed_partition& state, std::size_t most, polled& into) {
+/// Returns whether all opened records of the part have been handed out.
+bool fetch_buffer::give_from(part& from, consumed_partition& state, std::size_t most, polled& into) {
   const std::span<const record_view> left =
       std::span<const record_view>(from.opened->decoded.records).subspan(from.given);
   const bool is_all = left.size() <= most;
@@ -165,8 +184,7 @@ bool consumer::impl::give_from(part& from, consumed_partition& state, std::size_
   if (!is_all) behind = {std::min(left[most].offset, behind.offset), left[most - 1].leader_epoch};
   if (behind.epoch == no_leader_epoch) behind.epoch = state.position().epoch;
   if (!now.empty()) {
-    poll_starts_.emplace_back(state.name(), state.position());
-    if (!state.has_unseen_batches()) unseen_.push_back(state.name());
+    user_.on_next_batch(state);
     state.begin_batch();
     from.opened->retain();
     bodies_->batches_held.fetch_add(1, std::memory_order_relaxed);
