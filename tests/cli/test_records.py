@@ -5,7 +5,8 @@ import re
 import subprocess
 import unittest
 
-from testbed.cases import WithBroker
+from testbed.cases import WithBroker, with_moldau_only
+from testbed.waiting import wait_until
 
 
 class Records(WithBroker):
@@ -88,12 +89,25 @@ class Records(WithBroker):
         self.ok("produce", "copy-2", "--json", "--partition-by", "key", stdin=foreign)
         self.assertEqual(places("copy-2"), sorted(places("direct-2") * 2))
 
-    def test_records_beyond_the_retention_get_a_warning_whose_advice_works(self):
+    def test_a_record_beyond_the_retention_is_refused_with_a_remedy_that_works(self):
         topic, record = "daily", '{"value":"v","timestamp":1000}'
         self.ok("topic", "create", topic, "-c", "retention.ms=86400000")
-        advice = self.ok("produce", topic, "--json", stdin=record).err.split("run 'moldau ")[1].split("'")[0]
+        advice = self.fails(1, "produce", topic, "--json", stdin=record).err.split("run 'moldau ")[1].split("'")[0]
+        self.assertEqual(self.ok("consume", topic, "-e").lines, [])
         self.ok(*advice.split())
-        self.assertEqual(self.ok("produce", topic, "--json", stdin=record).err, "")
+        wait_until("the broker has the new retention", lambda: self.tool("produce", topic, "--json", stdin=record).code == 0)
+        self.assertEqual(self.ok("consume", topic, "-e").lines, ["v"])
+
+    @with_moldau_only
+    def test_huge_input_is_refused_without_being_read_whole(self):
+        huge = self.folder / "huge"
+        with huge.open("wb") as file:
+            file.truncate(1 << 34)
+        for words, limit in ((("produce", "huge", huge), "a line is larger than the limit of 128 MiB"),
+                             (("produce", "huge", "--whole", huge), "it is larger than the limit of 128 MiB"),
+                             (("sql", "-f", huge), "it is larger than the limit of 16 MiB"),
+                             (("sql", "-f", "/dev/zero"), "it is larger than the limit of 16 MiB")):
+            self.assertIn(limit, self.fails(1, *words).err)
 
     def test_json_keeps_bytes_that_are_no_text(self):
         source, target = self.topic(), "json_bytes_copy"

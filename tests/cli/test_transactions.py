@@ -1,9 +1,6 @@
 """moldau transaction, on transactions that raw requests have left open."""
 
-import os
-import pty
 import struct
-import subprocess
 import time
 import unittest
 from typing import Any
@@ -76,17 +73,13 @@ class Transactions(WithBroker):
         fenced = self.ok("transaction", "fence", "live", "--output", "json").json[0]
         self.assertGreater(fenced["epoch"], described["epoch"])
 
-    def test_consume_tells_a_person_that_an_open_transaction_hides_records(self) -> None:
-        self.open_transaction("hides", is_added=True)
-        screen, terminal = pty.openpty()
-        self.addCleanup(os.close, screen)
-        self.addCleanup(os.close, terminal)
-        done = subprocess.run([os.environ["MOLDAU_BIN"], "-b", self.broker.bootstrap, "consume", "hides", "-e"],
-                              stdout=subprocess.PIPE, stderr=terminal, timeout=60)
-        self.assertEqual((done.returncode, done.stdout), (0, b""))
-        os.set_blocking(screen, False)
-        self.assertIn(b"an open transaction hides the records from offset 0 on", os.read(screen, 65536))
-        self.ok("transaction", "abort", "hides")
+    def test_consume_fails_until_it_has_the_records_behind_an_open_transaction(self) -> None:
+        for name, is_added in (("hides", True), ("orphan", False)):
+            self.open_transaction(name, is_added)
+            said = self.fails(1, "--timeout", 3000, "consume", name, "-e").err
+            self.assertIn(f"hides committed records in partition 0 of '{name}', from offset 0 on", said)
+            self.ok(*said.split("run 'moldau ")[1].split("'")[0].split())
+            self.assertEqual(self.ok("consume", name, "-e").lines, ["plain"])
 
     def test_a_single_mirror_run_fails_until_it_has_the_records_behind_an_open_transaction(self) -> None:
         self.open_transaction("held", is_added=True)

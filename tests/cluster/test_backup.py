@@ -186,13 +186,17 @@ class Backups(FaultTest):
         old = self.started("old", {"log.initial.task.delay.ms": 3_600_000})
         new = self.started("new", {"log.retention.check.interval.ms": 100, "log.initial.task.delay.ms": 0})
         record = '{"value": "early", "timestamp": 1000}\n'
-        self.tool(old, "topic", "create", "history", "-p", 1, "-c", "retention.ms=86400000")
-        self.tool(old, "produce", "history", "--json", stdin=record)
+
+        def write_expired(node, topic):
+            self.tool(node, "topic", "create", topic, "-p", 1)
+            self.tool(node, "produce", topic, "--json", stdin=record)
+            self.tool(node, "topic", "alter", topic, "-c", "retention.ms=86400000")
+
+        write_expired(old, "history")
         self.back_up(old)
-        self.tool(new, "restore", self.url)
+        self.assertIn("so it gets moldau.log.keep.old.records=true", self.tool(new, "restore", self.url).err)
         # The brokers have applied the retention once this later record is gone.
-        self.tool(new, "topic", "create", "witness", "-p", 1, "-c", "retention.ms=86400000")
-        self.tool(new, "produce", "witness", "--json", stdin=record)
+        write_expired(new, "witness")
         self.until("the retention is applied", lambda: not self.tool(new, "consume", "witness", "-e").lines)
         self.assertEqual(self.tool(new, "consume", "history", "-e").lines, ["early"])
 

@@ -138,11 +138,14 @@ class Moves(ClusterTest):
         self.assertEqual(committed(self.ok("--output", "json", "group", "describe", "readers").json), committed(offsets))
 
     def test_a_lower_replication_factor_keeps_the_records(self) -> None:
-        nodes = self.nodes()
+        nodes = self.nodes(properties={"min.insync.replicas": None})
         self.start_all(nodes)
         self.bootstrap = nodes[0].bootstrap
         self.create_topic(nodes[0], "orders", "-p", 3, "-r", 3)
         self.ok("produce", "orders", stdin="first\nsecond\n")
+        self.assertIn("removed min.insync.replicas=2", self.ok("cluster", "replicate", 2, "orders", "--lower").out)
+        self.until("one stopped broker can't block writes",
+                   lambda: "min.insync.replicas" not in self.ok("topic", "describe", "orders").out)
         self.ok("cluster", "replicate", 1, "orders", "--lower")
         self.until("each partition has one replica", lambda: all(len(one) == 1 for one in self.replicas("orders")))
         self.assertEqual(sorted(self.ok("consume", "orders", "-e").lines), ["first", "second"])

@@ -4,7 +4,8 @@ if(NOT TARGET moldau)
 endif()
 set(common SLOW PROGRAM NEEDS sql_engine)
 set(python PYTHON with_duckdb.py -W ignore::ResourceWarning -m unittest -v)
-moldau_test(sql.command KIND cli ${common} ${python} test_command test_fallback_types test_into test_shell)
+moldau_test(sql.command KIND cli ${common} ${python} test_command test_fallback_types test_into test_open_transactions
+            test_shell)
 set(record_tests test_where test_transform)
 # A sanitizer's own memory would exceed the console's limit for queries.
 if(NOT MOLDAU_SANITIZE)

@@ -25,13 +25,15 @@ class Into(SqlTest):
         self.assertRegex(self.sql("--into", "invoces", "SELECT 1 AS n")[1], "created the topic 'invoces'.*'invoices'")
         self.assertNotIn("created", self.sql("--into", "invoces", "SELECT 1 AS n")[1])
 
-    def test_records_beyond_the_retention_get_a_warning_whose_advice_works(self):
+    def test_a_record_beyond_the_retention_is_refused_with_a_remedy_that_works(self):
         self.tool("topic", "create", "history", "-c", "retention.ms=86400000")
-        self.assertNotIn("retention", self.sql("--into", "history", "SELECT now() AS _timestamp, 1 AS n")[1])
-        query = "SELECT unnest([now(), now() - INTERVAL 30 DAY, now()]) AS _timestamp, 1 AS n"
-        (advice,) = re.findall("older than the retention.*run 'moldau (.*)'", self.sql("--into", "history", query)[1])
+        self.sql("--into", "history", "SELECT now() AS _timestamp, 1 AS n")
+        query = "SELECT now() - INTERVAL 30 DAY AS _timestamp, 2 AS n"
+        (advice,) = re.findall("(?s)older than the retention.*run 'moldau (.*)'", self.sql("--into", "history", query, code=1)[1])
+        self.assertEqual(self.rows("SELECT n FROM history"), [(1,)])
         self.tool(*advice.split())
-        self.assertNotIn("retention", self.sql("--into", "history", query)[1])
+        self.sql("--into", "history", query)
+        self.assertEqual(self.rows("SELECT n FROM history ORDER BY n"), [(1,), (2,)])
 
     def test_loads_files(self):
         (self.folder / "items.csv").write_bytes(

@@ -7,8 +7,9 @@
 
 #include "admin/cli/connection_advice.hpp"
 #include "admin/cli/parser/tree.hpp"
+#include "admin/cli/records/end_watch.hpp"
+#include "admin/cli/records/expiry_guard.hpp"
 #include "admin/cli/records/record_filter.hpp"
-#include "admin/cli/records/retention_warning.hpp"
 #include "admin/cli/records/schema_records.hpp"
 #include "admin/cli/records/share_consume.hpp"
 #include "admin/cli/run.hpp"
@@ -54,7 +55,19 @@ std::string advice_on_connecting(const context&) {
   return "is the broker running, and is --bootstrap-server its address?";
 }
 
-void warn_if_expired(const context&, const std::string&, std::int64_t) {}
+/// Reading a topic's retention needs the admin client. By default, the first broker keeps expired records.
+result<void> expiry_guard::check(client::producer&, std::int64_t) {
+  return {};
+}
+
+/// The high watermarks, so that `consume -e` waits for every open transaction.
+result<std::map<topic_partition, offset>> read_committed_ends(const client::client_options& cluster,
+                                                              std::vector<topic_partition> partitions,
+                                                              const std::stop_token& stop) {
+  MOLDAU_TRY_ASSIGN(auto probe,
+                    client::consumer::make({.client = cluster, .isolation = client::isolation::read_uncommitted}));
+  return probe.end_offsets(std::move(partitions)).stopped_by(stop).get();
+}
 
 int consume_shared(const context&, const consume_arguments&, record_text&) {
   return report({errc::invalid_config, fmt::format("consume --share {}", not_built)});

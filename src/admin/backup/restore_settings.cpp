@@ -70,7 +70,13 @@ result<void> keep_expired_records(const surroundings& with, const std::string& n
   if (wanted.settings.contains(property) && wanted.settings.at(property).is_own) return {};
   MOLDAU_TRY_ASSIGN(const auto refused, copy::run_inline(copy::apply_accepted_settings(
                                             with.session(), {.name = name}, {{.name = property, .value = "true"}})));
-  if (refused.empty()) return {};
+  if (refused.empty()) {
+    with.note(
+        fmt::format("'{}' has records older than its retention.ms, so it gets {}=true, which keeps them for "
+                    "another retention period",
+                    name, property));
+    return {};
+  }
   with.note(
       fmt::format("'{}' has records older than its retention.ms, which the brokers will delete. To keep them, "
                   "delete the topic and restore it with --config retention.ms=-1",

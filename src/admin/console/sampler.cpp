@@ -10,6 +10,7 @@
 
 #include "admin/console/clients.hpp"
 #include "admin/console/trends.hpp"
+#include "admin/operations/fenced_nodes.hpp"
 #include "admin/operations/health.hpp"
 #include "admin/operations/quorum.hpp"
 #include "admin/operations/rebalances.hpp"
@@ -473,6 +474,8 @@ void cluster_sampler::add_quorum(cluster_sample& out, const result<client::descr
   for (const client::quorum_replica& voter : quorum->voters) {
     node_sample& node = out.nodes[voter.id];
     node.is_voter = true;
+    std::ranges::replace(node.problems, operations::describe_fenced_broker(voter.id),
+                         operations::describe_fenced_node(voter.id, &*quorum));
     if (operations::is_running(*quorum, voter)) continue;
     if (!node.is_broker) node.state = "down";
     node.problems.emplace_back("The voter is down or cut off from the quorum's leader.");

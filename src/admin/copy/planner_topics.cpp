@@ -30,10 +30,12 @@ bool belongs_to_cluster(std::string_view setting) {
 }
 
 /// A source with few replicas has had `min.insync.replicas` lowered to their number.
-void restore_lowered_minimum(const topic_facts& source, const topic_layout& earlier, std::string& minimum) {
-  const auto before = earlier.settings.find("min.insync.replicas");
-  if (before == earlier.settings.end() || minimum != std::to_string(source.replicas)) return;
-  if (std::cmp_greater(std::strtoll(before->second.c_str(), nullptr, 10), source.replicas)) minimum = before->second;
+void restore_lowered_minimum(const topic_facts& source, const topic_layout& earlier, setting_table& wanted) {
+  const std::string name = "min.insync.replicas";
+  const auto before = earlier.settings.find(name);
+  if (before == earlier.settings.end() || source.setting(name) != std::to_string(source.replicas)) return;
+  if (std::cmp_greater(std::strtoll(before->second.c_str(), nullptr, 10), source.replicas))
+    wanted[name] = {before->second, true};
 }
 
 /// Gives a copy the tiering that it had before a rejoin, as far as that fits the source's present settings. The brokers
@@ -117,10 +119,12 @@ settings_plan plan_mirrored_settings(const topic_facts& source, const topic_fact
     if (earlier != nullptr && earlier->inherited.contains(name) && earlier->inherited.at(name) == setting.value)
       setting.is_own = false;
   }
-  if (const auto minimum = wanted.find("min.insync.replicas"); minimum != wanted.end()) {
-    if (earlier != nullptr) restore_lowered_minimum(source, *earlier, minimum->second.value);
-    if (std::cmp_greater(std::strtoll(minimum->second.value.c_str(), nullptr, 10), copy.replicas))
-      minimum->second.value = std::to_string(copy.replicas);
+  if (earlier != nullptr) restore_lowered_minimum(source, *earlier, wanted);
+  if (const auto minimum = wanted.find("min.insync.replicas");
+      minimum != wanted.end() &&
+      std::cmp_greater(std::strtoll(minimum->second.value.c_str(), nullptr, 10), copy.replicas)) {
+    // A minimum of 1 is inherited if possible. As the copy's own it would count as a choice, and never be raised.
+    minimum->second = {std::to_string(copy.replicas), copy.replicas > 1};
   }
   out.changes = diff_settings(wanted, copy);
   std::erase_if(out.changes, [](const client::config_change& one) { return belongs_to_cluster(one.name); });

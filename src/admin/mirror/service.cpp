@@ -19,7 +19,9 @@
 #include "admin/mirror/schemas.hpp"
 #include "admin/mirror/state_log.hpp"
 #include "admin/mirror/topic_follower.hpp"
+#include "core/base/hosts.hpp"
 #include "core/base/metrics.hpp"
+#include "core/http/host_check.hpp"
 #include "core/http/server.hpp"
 
 namespace moldau::mirror {
@@ -31,6 +33,13 @@ constexpr std::int64_t key_check_poll_ms = 1000;
 /// After this time without a checkpoint, the start offsets follow anyway, or the destination's disks would fill up.
 constexpr std::chrono::minutes trim_delay_max(15);
 constexpr std::string_view topic_subject = "topic ";
+
+http::server::options metrics_server_options(const service_options& given) {
+  http::server::options out;
+  if (given.metrics_listener && base::is_loopback(given.metrics_listener->host))
+    out.check_access = http::refuse_other_hosts({});
+  return out;
+}
 
 class mirror_service {
  public:
@@ -44,7 +53,7 @@ class mirror_service {
         follower_(source, destination, log_, copier_,
                   {std::move(chosen), options_.copied.topics, options_.replication_factor}, options_.note),
         acls_(source, destination, log_, note_once()),
-        server_(source.world(), {}),
+        server_(source.world(), metrics_server_options(options_)),
         checkpoints_(source, destination, options_, std::move(chosen_groups), log_, copier_, link_,
                      {.set_problem = [this](const std::string& subject,
                                             const result<void>& outcome) { set_problem(subject, outcome); },

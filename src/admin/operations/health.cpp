@@ -14,6 +14,7 @@
 #include <utility>
 #include <vector>
 
+#include "admin/operations/fenced_nodes.hpp"
 #include "admin/operations/largest_topics.hpp"
 #include "admin/operations/quorum.hpp"
 #include "admin/operations/risks.hpp"
@@ -154,23 +155,6 @@ void check_disk_health(client::admin& admin, const std::vector<client::cluster_n
   }
 }
 
-/// A node that is only unregistered stays a voter, and the cluster stays unhealthy.
-std::string describe_fenced_node(broker_id broker, const health_report& report) {
-  if (!report.quorum) return describe_fenced_broker(broker);
-  const auto voter = std::ranges::find(report.quorum->voters, broker, &client::quorum_replica::id);
-  if (voter == report.quorum->voters.end()) return describe_fenced_broker(broker);
-  // Only the voters of a dynamic quorum have directory ids.
-  if (voter->directory.is_zero()) {
-    return fmt::format(
-        "broker {} is fenced. Start it; if it has lost its disk or its machine, start a node with the same properties, "
-        "the same address and an empty directory. A node with another id can't replace it, because "
-        "controller.quorum.voters lists it",
-        broker.value());
-  }
-  return fmt::format("{}. It is a voter too, so also run moldau cluster remove-voter {}",
-                     describe_fenced_broker(broker), broker.value());
-}
-
 }  // namespace
 
 bool is_under_replicated(const client::described_partition& partition, const client::reassignment* move) {
@@ -186,6 +170,23 @@ std::string describe_fenced_broker(broker_id broker) {
       "directory. To remove it from a cluster that has enough other brokers: moldau cluster drain {0}, then moldau "
       "cluster unregister {0}",
       broker.value());
+}
+
+/// A node that is only unregistered stays a voter, and the cluster stays unhealthy.
+std::string describe_fenced_node(broker_id broker, const client::described_quorum* quorum) {
+  if (quorum == nullptr) return describe_fenced_broker(broker);
+  const auto voter = std::ranges::find(quorum->voters, broker, &client::quorum_replica::id);
+  if (voter == quorum->voters.end()) return describe_fenced_broker(broker);
+  // Only the voters of a dynamic quorum have directory ids.
+  if (voter->directory.is_zero()) {
+    return fmt::format(
+        "broker {} is fenced. Start it; if it has lost its disk or its machine, start a node with the same properties, "
+        "the same address and an empty directory. A node with another id can't replace it, because "
+        "controller.quorum.voters lists it",
+        broker.value());
+  }
+  return fmt::format("{}. It is a voter too, so also run moldau cluster remove-voter {}",
+                     describe_fenced_broker(broker), broker.value());
 }
 
 broker_findings judge_broker(broker_id broker, const std::vector<client::described_log_dir>& directories,
@@ -232,7 +233,7 @@ result<health_report> check_health(client::admin& admin, const client::described
   for (const client::cluster_node& node : cluster.nodes) {
     if (!node.is_fenced) continue;
     out.fenced.push_back(node.id.value());
-    out.problems.push_back(describe_fenced_node(node.id, out));
+    out.problems.push_back(describe_fenced_node(node.id, out.quorum ? &*out.quorum : nullptr));
   }
   MOLDAU_TRY(check_partition_health(admin, out));
   check_disk_health(admin, cluster.nodes, out);

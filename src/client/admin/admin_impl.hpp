@@ -107,6 +107,10 @@ class admin::impl : public std::enable_shared_from_this<admin::impl> {
   rt::task<result<outcomes<std::string>>> delete_share_group_offsets(call_token call, std::string group,
                                                                      std::vector<std::string> topics);
 
+  // admin_committed_ends.cpp
+  rt::task<result<std::map<topic_partition, offset>>> committed_ends(call_token call,
+                                                                     std::vector<topic_partition> partitions);
+
   // admin_transactions.cpp
   rt::task<result<std::vector<listed_transaction>>> list_transactions(call_token call, transaction_filter only);
   rt::task<result<outcomes<std::string, described_transaction>>> describe_transactions(call_token call,

@@ -10,7 +10,9 @@
 #include <utility>
 #include <vector>
 
+#include "core/base/hosts.hpp"
 #include "core/config/users_file.hpp"
+#include "core/http/host_check.hpp"
 #include "core/security/audit/http_events.hpp"
 #include "core/security/basic_login.hpp"
 #include "core/security/tls/https.hpp"
@@ -73,6 +75,13 @@ result<http::server::options> admin_server_options(rt::world& world, const confi
   http::server::options out;
   MOLDAU_TRY_ASSIGN(out.secure, admin_https(world, config));
   const std::string& path = config.string("moldau.admin.users.file");
+  const bool is_https = !config.string("moldau.admin.ssl.keystore.location").empty();
+  if (path.empty() && !is_https && base::is_loopback(config.string("moldau.admin.host"))) {
+    std::vector<std::string> own_names;
+    for (const config::endpoint& one : config.advertised_listeners()) own_names.push_back(one.host);
+    for (const config::endpoint& one : config.advertised_controller_listeners()) own_names.push_back(one.host);
+    out.check_access = http::refuse_other_hosts(std::move(own_names));
+  }
   if (path.empty()) return out;
   MOLDAU_TRY_ASSIGN(const shared_bytes text, world.files().read_file(path, 1U << 20U));
   MOLDAU_TRY_ASSIGN(security::basic_users users, config::parse_users_file(path, as_text(text)));

@@ -170,7 +170,7 @@ result<write_summary> session::write_topic(const statement& query, write_options
   if (!done) static_cast<void>(writer.finish());
   writer.report_new_topic();
   writer.warn_of_tombstones();
-  if (done) return write_summary{.records = writer.acknowledged_records(), .oldest_ms = writer.oldest_ms()};
+  if (done) return write_summary{.records = writer.acknowledged_records()};
   if (const std::uint64_t count = writer.acknowledged_records()) {
     warn_(fmt::format("'{}' has got {} of the result's records, and keeps them", topic, count));
   }

@@ -179,7 +179,8 @@ result<void> topic_writer::write(std::span<const connect::value> row) {
   if (const connect::value& time = cell(row, from.timestamp.stored)["timestamp"];
       !time.is_null() && time.integer() >= 0)
     record.timestamp_ms = time.integer();
-  if (record.timestamp_ms && (!oldest_ms_ || record.timestamp_ms < oldest_ms_)) oldest_ms_ = record.timestamp_ms;
+  if (record.timestamp_ms && options_.check_timestamp)
+    MOLDAU_TRY(explain_refusal(options_.check_timestamp(*producer_, *record.timestamp_ms)));
   if (const connect::value& place = cell(row, from.partition); !place.is_null())
     record.partition = partition_id(static_cast<std::int32_t>(place["partition"].integer()));
   if (record.key && !record.value && !record.partition) ++hashed_tombstones_;

@@ -2,6 +2,7 @@
 
 #include <array>
 #include <cstdint>
+#include <functional>
 #include <mutex>
 #include <optional>
 #include <string>
@@ -25,12 +26,12 @@ struct write_options {
   bool expects_registry = true;
   /// Whether the user has chosen the producer's partitioner.
   bool has_partitioner = false;
+  /// Called before each record that has a timestamp from the result. An error ends the query. It may be empty.
+  std::function<result<void>(client::producer&, std::int64_t timestamp_ms)> check_timestamp = {};
 };
 
 struct write_summary {
   std::uint64_t records = 0;
-  /// Of the timestamps that the result gave.
-  std::optional<std::int64_t> oldest_ms = {};
 };
 
 /// Writes each row of a result as a record. `choose_into_columns` finds the record's parts.
@@ -48,7 +49,6 @@ class topic_writer final : public result_sink {
   result<void> finish() override;
 
   [[nodiscard]] std::uint64_t acknowledged_records();
-  [[nodiscard]] std::optional<std::int64_t> oldest_ms() const { return oldest_ms_; }
   /// Says so if the records have created their topic.
   void report_new_topic();
   /// Warns of records that may not delete the keys that they were meant to.
@@ -77,7 +77,6 @@ class topic_writer final : public result_sink {
   /// The records with a key and only null fields, if the result doesn't tell them from tombstones.
   std::uint64_t possible_tombstones_ = 0;
   std::uint64_t hashed_tombstones_ = 0;
-  std::optional<std::int64_t> oldest_ms_;
 
   std::mutex mutex_;
   std::uint64_t acknowledged_ = 0;

@@ -66,6 +66,8 @@ struct move_command {
   bool elects_all_leaders = false;
   /// The chosen topics end with three or more replicas.
   bool raises_min_in_sync = false;
+  /// They end with fewer than three.
+  bool lowers_min_in_sync = false;
 };
 
 json moves_to_json(const std::vector<balance::move>& moves) {
@@ -212,6 +214,21 @@ result<void> raise_min_in_sync(const context& in, client::admin& admin, const mo
   return {};
 }
 
+/// With two replicas and a minimum of 2, one stopped broker would block writes.
+result<void> lower_min_in_sync(const context& in, client::admin& admin, const move_arguments& told,
+                               const placement& before) {
+  std::set<std::string> topics;
+  for (const balance::partition& one : before.cluster.partitions) {
+    if (one.replicas.size() >= 3 && std::ranges::contains(told.topics, one.name.topic)) topics.insert(one.name.topic);
+  }
+  const auto running = std::ranges::find_if(before.cluster.brokers, &balance::broker::is_up);
+  if (running == before.cluster.brokers.end()) return {};
+  MOLDAU_TRY_ASSIGN(const auto lowered, operations::lower_default_min_in_sync(admin, running->id, topics));
+  if (!lowered.empty() && in.output != output_form::json)
+    fmt::print("removed min.insync.replicas=2 from {}\n", counted(lowered.size(), "topic", "topics"));
+  return {};
+}
+
 int plan_and_move(const context& in, const move_arguments& told, const move_command& command) {
   move_interruption interruption;
   auto admin = connect_to_cluster(in);
@@ -243,6 +260,10 @@ int plan_and_move(const context& in, const move_arguments& told, const move_comm
   if (code == exit_ok && command.raises_min_in_sync) {
     if (const auto raised = raise_min_in_sync(in, *admin, told, *found); !raised)
       return report(in, raised.error(), "the replicas are added, but min.insync.replicas isn't raised");
+  }
+  if (code == exit_ok && command.lowers_min_in_sync) {
+    if (const auto lowered = lower_min_in_sync(in, *admin, told, *found); !lowered)
+      return report(in, lowered.error(), "the replicas are removed, but min.insync.replicas isn't lowered");
   }
   if (code != exit_ok || in.output == output_form::json) return code;
   if (!plan->moves.empty() || !found->ongoing.empty()) fmt::print("all moves are done\n");
@@ -305,7 +326,10 @@ int cluster_replicate(const context& in, const move_arguments& told) {
     const auto change = told.lower ? balance::plan_reduction : balance::plan_replication;
     return change(of, told.factor, {told.topics.begin(), told.topics.end()}, with);
   };
-  return plan_and_move(in, told, {.plan = plan, .raises_min_in_sync = !told.lower && told.factor >= 3});
+  return plan_and_move(in, told,
+                       {.plan = plan,
+                        .raises_min_in_sync = !told.lower && told.factor >= 3,
+                        .lowers_min_in_sync = told.lower && told.factor < 3});
 }
 
 int cluster_moves(const context& in, const move_arguments& told) {

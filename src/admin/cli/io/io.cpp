@@ -11,12 +11,30 @@
 #include <cstdio>
 #include <cstdlib>
 #include <cstring>
+#include <new>
 #include <thread>
 #include <utility>
+
+#include "admin/cli/io/io_limits.hpp"
 
 namespace moldau::cli::io {
 
 namespace {
+
+std::unexpected<error> too_large(std::string_view name, std::string_view what, std::size_t bytes_max) {
+  return fail(errc::io_error, fmt::format("{}: {} is larger than the limit of {} MiB", name, what, bytes_max >> 20U));
+}
+
+result<void> append_within(std::string& to, std::string_view part, std::size_t bytes_max, std::string_view name,
+                           std::string_view what) {
+  if (to.size() + part.size() > bytes_max) return too_large(name, what, bytes_max);
+  try {
+    to += part;
+  } catch (const std::bad_alloc&) {
+    return fail(errc::io_error, fmt::format("{}: {}", name, std::strerror(ENOMEM)));
+  }
+  return {};
+}
 
 class file_input final : public input {
  public:
@@ -32,16 +50,9 @@ class file_input final : public input {
   }
 
   result<bool> next(char delimiter, std::string& into) override {
-    char* line = nullptr;
-    std::size_t room = 0;
-    const ssize_t size = ::getdelim(&line, &room, static_cast<unsigned char>(delimiter), file_);
-    const int code = errno;
-    const std::unique_ptr<char, decltype(&std::free)> owner(line, &std::free);
-    // A read error may return part of a line, and a lack of memory sets neither of the stream's flags.
-    if (std::ferror(file_) != 0 || (size < 0 && std::feof(file_) == 0))
-      return fail(errc::io_error, fmt::format("{}: {}", path_, std::strerror(code)));
-    if (size < 0) return false;
-    std::string_view piece(line, static_cast<std::size_t>(size));
+    MOLDAU_TRY(read_through(delimiter));
+    if (line_.empty()) return false;
+    std::string_view piece = line_;
     const bool is_first = std::exchange(read_, read_ + piece.size()) == 0;
     constexpr std::string_view utf8_mark = "\xEF\xBB\xBF";
     if (is_text_ && is_first && piece.starts_with(utf8_mark)) piece.remove_prefix(utf8_mark.size());
@@ -57,6 +68,21 @@ class file_input final : public input {
   std::optional<std::uint64_t> total_bytes() const override { return total_; }
 
  private:
+  /// As `getdelim`, which has no limit. It uses the stream's own buffer, because readers of standard input share that.
+  result<void> read_through(char delimiter) {
+    line_.clear();
+    while (!line_.ends_with(delimiter)) {
+      if (file_->_IO_read_ptr >= file_->_IO_read_end && std::ungetc(std::getc(file_), file_) == EOF) break;
+      std::string_view part(file_->_IO_read_ptr, file_->_IO_read_end);
+      if (const std::size_t end = part.find(delimiter); end != std::string_view::npos) part = part.substr(0, end + 1);
+      MOLDAU_TRY(append_within(line_, part, record_bytes_max, path_, "a line"));
+      file_->_IO_read_ptr += part.size();
+    }
+    if (std::ferror(file_) != 0) return fail(errc::io_error, fmt::format("{}: {}", path_, std::strerror(errno)));
+    return {};
+  }
+
+  std::string line_;
   std::FILE* file_;
   bool owned_;
   std::string path_;
@@ -78,30 +104,42 @@ result<std::unique_ptr<input>> open_input(const std::string& path, content what)
 
 namespace {
 
-result<std::string> read_whole(std::FILE* file, std::string_view name) {
+result<std::string> read_whole(std::FILE* file, std::string_view name, std::size_t bytes_max) {
+  struct stat about{};
+  if (::fstat(::fileno(file), &about) == 0 && S_ISREG(about.st_mode) && std::cmp_greater(about.st_size, bytes_max))
+    return too_large(name, "it", bytes_max);
   std::string out;
   std::array<char, 65536> part{};
   std::size_t got = 0;
-  while ((got = std::fread(part.data(), 1, part.size(), file)) > 0) out.append(part.data(), got);
+  while ((got = std::fread(part.data(), 1, part.size(), file)) > 0)
+    MOLDAU_TRY(append_within(out, {part.data(), got}, bytes_max, name, "it"));
   // A directory can be opened and not read, which says so only here.
   if (std::ferror(file) != 0) return fail(errc::io_error, fmt::format("{}: {}", name, std::strerror(errno)));
+  return out;
+}
+
+result<std::string> read_path(const std::string& path, std::size_t bytes_max) {
+  std::FILE* file = std::fopen(path.c_str(), "rb");
+  if (file == nullptr) {
+    return fail(errno == ENOENT ? errc::not_found : errc::io_error, fmt::format("{}: {}", path, std::strerror(errno)));
+  }
+  auto out = read_whole(file, path, bytes_max);
+  std::fclose(file);
   return out;
 }
 
 }  // namespace
 
 result<std::string> read_file(const std::string& path) {
-  std::FILE* file = std::fopen(path.c_str(), "rb");
-  if (file == nullptr) {
-    return fail(errno == ENOENT ? errc::not_found : errc::io_error, fmt::format("{}: {}", path, std::strerror(errno)));
-  }
-  auto out = read_whole(file, path);
-  std::fclose(file);
-  return out;
+  return read_path(path, file_bytes_max);
 }
 
 result<std::string> read_input() {
-  return read_whole(stdin, "standard input");
+  return read_whole(stdin, "standard input", file_bytes_max);
+}
+
+result<std::string> read_record_file(const std::string& path) {
+  return path == "-" ? read_whole(stdin, "standard input", record_bytes_max) : read_path(path, record_bytes_max);
 }
 
 namespace {

@@ -9,6 +9,7 @@
 #include <mutex>
 #include <optional>
 #include <set>
+#include <stop_token>
 #include <utility>
 
 #include "admin/cli/commands.hpp"
@@ -18,6 +19,7 @@
 #include "admin/cli/records/consume_last.hpp"
 #include "admin/cli/records/consume_times.hpp"
 #include "admin/cli/records/consume_watch.hpp"
+#include "admin/cli/records/end_watch.hpp"
 #include "admin/cli/records/record_filter.hpp"
 #include "admin/cli/records/record_text.hpp"
 #include "admin/cli/records/share_consume.hpp"
@@ -372,7 +374,7 @@ class leader_watch {
 };
 
 result<void> read_on(client::consumer& consumer, const consume_arguments& told, bool commits, printer& out,
-                     leader_watch& leaders, member_watch& member, skip_watch& skips,
+                     leader_watch& leaders, member_watch& member, skip_watch& skips, end_watch& ends,
                      const std::atomic<bool>& interrupted) {
   lookout watch;
   added_partitions added;
@@ -415,7 +417,13 @@ result<void> read_on(client::consumer& consumer, const consume_arguments& told, 
     MOLDAU_TRY_ASSIGN(assigned, consumer.assignment().get());
     if (assigned.empty()) continue;
     std::erase_if(assigned, [&](const topic_partition& p) { return ended.contains(p); });
-    if (assigned.empty()) break;
+    if (assigned.empty()) {
+      auto unfinished = ends.find_unfinished(consumer);
+      if (interrupted) break;
+      MOLDAU_TRY_ASSIGN(assigned, std::move(unfinished));
+      if (assigned.empty()) break;
+      for (const topic_partition& partition : assigned) ended.erase(partition);
+    }
     if (std::ranges::all_of(assigned, [&](const topic_partition& p) { return leaders.overdue(p).has_value(); })) {
       return std::unexpected(*leaders.overdue(assigned.front()));
     }
@@ -463,12 +471,14 @@ int consume(const context& in, const consume_arguments& told) {
   // Before the client's thread starts, so that the signals are held back on it too.
   std::atomic<bool> begun = false;
   std::atomic<bool> interrupted = false;
+  std::stop_source interruption;
   waker wake;
   const io::on_interrupt stop([&] {
     if (!begun) io::end_interrupted();
     // Leaving the group takes long where no broker answers.
     io::let_next_interrupt_end();
     interrupted = true;
+    interruption.request_stop();
     wake.call();
   });
   if (auto opened = text.open_schemas(in); !opened) return report(opened.error());
@@ -493,15 +503,11 @@ int consume(const context& in, const consume_arguments& told) {
     if (auto assigned = leaders.assign(*consumer, *partitions); !assigned) return report(in, assigned.error());
   }
   begun = true;
-  const auto done = read_on(*consumer, told, commits, out, leaders, member, skips, interrupted);
+  end_watch ends(*options, interruption.get_token());
+  const auto done = read_on(*consumer, told, commits, out, leaders, member, skips, ends, interrupted);
   static_cast<void>(io::flush_out());
   // A reader such as `head` that has seen enough is no failure.
   if (!done && done.error().code != errc::closed) return report(in, done.error(), "consuming");
-  // Only a person needs the note, and scripts may check that standard error is empty.
-  if (done && told.exit_at_end && !told.count && !interrupted && io::is_terminal() &&
-      options->isolation == client::isolation::read_committed) {
-    note_open_transactions(*consumer, options->client);
-  }
   if (out.untested_records() > 0) {
     io::note(
         fmt::format("the condition has failed for {} of the records, which were left out", out.untested_records()));

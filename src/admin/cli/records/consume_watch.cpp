@@ -39,22 +39,6 @@ result<void> seek_to_committed(client::consumer& consumer, const std::vector<top
 
 }  // namespace
 
-void note_open_transactions(client::consumer& consumer, const client::client_options& to_cluster) {
-  const auto assigned = consumer.assignment().get();
-  auto probe = client::consumer::make(
-      {.client = to_cluster, .isolation = client::isolation::read_uncommitted, .allow_auto_create_topics = false});
-  if (!assigned || !probe) return;
-  // In this order, a record that arrives between the two requests isn't taken for a hidden one.
-  const auto written = probe->end_offsets(*assigned).get();
-  const auto readable = consumer.end_offsets(*assigned).get();
-  if (!written || !readable) return;
-  for (const auto& [partition, end] : *readable) {
-    if (end >= written->at(partition)) continue;
-    return io::note(fmt::format("partition {} of '{}': an open transaction hides the records from offset {} on",
-                                partition.partition.value(), partition.topic, end.value()));
-  }
-}
-
 void skip_watch::expect(const topic_partition& partition, std::optional<offset> next) {
   expected_.erase(partition);
   if (next) expected_[partition] = *next;

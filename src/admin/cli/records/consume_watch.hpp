@@ -14,9 +14,6 @@
 /// Reports the skips and waits of `moldau consume`, about which the client says nothing.
 namespace moldau::cli {
 
-/// Names a partition of the consumer in which an open transaction hides the last records.
-void note_open_transactions(client::consumer& consumer, const client::client_options& to_cluster);
-
 /// Reports records that were deleted before they were read, and a position beyond a partition's end.
 class skip_watch {
  public:

@@ -6,10 +6,11 @@
 
 #include "admin/cli/commands.hpp"
 #include "admin/cli/io/io.hpp"
+#include "admin/cli/io/io_limits.hpp"
 #include "admin/cli/io/io_progress.hpp"
+#include "admin/cli/records/expiry_guard.hpp"
 #include "admin/cli/records/produce_json.hpp"
 #include "admin/cli/records/produce_partitions.hpp"
-#include "admin/cli/records/retention_warning.hpp"
 #include "admin/cli/records/schema_records.hpp"
 #include "admin/cli/text/escapes.hpp"
 #include "admin/cli/text/json_reader.hpp"
@@ -23,7 +24,8 @@ namespace {
 
 class sender {
  public:
-  sender(const context& in, const produce_arguments& told) : told_(told), json_records_(in, told), work_("producing") {}
+  sender(const context& in, const produce_arguments& told)
+      : told_(told), json_records_(in, told), expiry_(in, told.topic), work_("producing") {}
 
   result<void> open(const context& in) {
     MOLDAU_TRY(open_encoder(in, told_.key_schema, "key", key_encoder_));
@@ -117,8 +119,6 @@ class sender {
   void show(const io::input& from) { work_.show(from.read_bytes(), from.total_bytes(), sent_); }
   [[nodiscard]] bool has_failed() const { return failed_ > 0; }
   [[nodiscard]] std::uint64_t sent() const { return sent_; }
-  /// Of the timestamps that the input gave.
-  [[nodiscard]] std::optional<std::int64_t> oldest_ms() const { return oldest_ms_; }
 
  private:
   /// A record's place in the input, as the producer's tag: the file's number and the line.
@@ -157,7 +157,7 @@ class sender {
   result<void> send_json(const json& value, std::string_view source) {
     MOLDAU_TRY_ASSIGN(auto record, json_records_.parse(value, source));
     MOLDAU_TRY(partitions_.adjust(*producer_, value, record));
-    if (record.timestamp_ms >= 0 && (!oldest_ms_ || record.timestamp_ms < oldest_ms_)) oldest_ms_ = record.timestamp_ms;
+    if (record.timestamp_ms >= 0) MOLDAU_TRY(expiry_.check(*producer_, *record.timestamp_ms));
     return send_record(std::move(record));
   }
 
@@ -205,7 +205,7 @@ class sender {
   const produce_arguments& told_;
   json_record_parser json_records_;
   imported_partitions partitions_{told_};
-  std::optional<std::int64_t> oldest_ms_;
+  expiry_guard expiry_;
   io::progress work_;
   std::vector<std::pair<std::string, std::optional<std::string>>> headers_;
   std::string key_delimiter_;
@@ -242,7 +242,7 @@ result<void> send_all(sender& to, const produce_arguments& told, char delimiter)
   const std::vector<std::string> files = told.files.empty() ? std::vector<std::string>{"-"} : told.files;
   for (const std::string& path : files) {
     if (told.whole_files) {
-      MOLDAU_TRY_ASSIGN(const std::string content, path == "-" ? io::read_input() : io::read_file(path));
+      MOLDAU_TRY_ASSIGN(const std::string content, io::read_record_file(path));
       to.begin(path);
       MOLDAU_TRY(to.send(content));
       continue;
@@ -284,7 +284,6 @@ int produce(const context& in, const produce_arguments& told) {
     to.tell_how_far();
     return code;
   }
-  if (const auto oldest_ms = to.oldest_ms()) warn_if_expired(in, told.topic, *oldest_ms);
   if (in.output == output_form::json) print_json({{"topic", told.topic}, {"delivered", to.sent()}});
   return exit_ok;
 }

@@ -11,7 +11,7 @@
 #include "admin/cli/io/io.hpp"
 #include "admin/cli/io/io_line_editor.hpp"
 #include "admin/cli/io/io_private_folder.hpp"
-#include "admin/cli/records/retention_warning.hpp"
+#include "admin/cli/records/expiry_guard.hpp"
 #include "admin/cli/services/schema.hpp"
 #include "admin/cli/sql/sql_printer.hpp"
 #include "admin/cli/sql/sql_shell.hpp"
@@ -158,9 +158,11 @@ class sql_runner {
     }
     if (!takes_one_result || !is_last) return session_->run(statement, printer_, stop);
     if (!arguments_.into) return session_->write_parquet(statement, "/dev/stdout", stop);
-    MOLDAU_TRY_ASSIGN(const sql::write_summary written, session_->write_topic(statement, into_, stop));
+    expiry_guard expiry(in_, *arguments_.into);
+    sql::write_options into = into_;
+    into.check_timestamp = [&](client::producer& writer, std::int64_t at_ms) { return expiry.check(writer, at_ms); };
+    MOLDAU_TRY_ASSIGN(const sql::write_summary written, session_->write_topic(statement, std::move(into), stop));
     io::note(fmt::format("wrote {} to '{}'", counted(written.records, "record", "records"), *arguments_.into));
-    if (written.oldest_ms) warn_if_expired(in_, *arguments_.into, *written.oldest_ms);
     return {};
   }
 

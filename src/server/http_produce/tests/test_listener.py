@@ -278,6 +278,11 @@ class OpenNode(unittest.TestCase):
             self.assertEqual(ask(url, headers=page)[0], 403)
             for own in ("localhost:8081", "[::1]:8081", socket.gethostname()):
                 self.assertEqual(ask(url, headers={"Host": own})[0], 200)
+        admin_port = self.node.properties["moldau.admin.port"]
+        for host, status in ((page["Host"], 403), ("localhost:9464", 200)):
+            with contextlib.closing(http.client.HTTPConnection(f"127.0.0.1:{admin_port}", timeout=120)) as connection:
+                connection.request("GET", "/metrics", headers={"Host": host})
+                self.assertEqual(connection.getresponse().status, status)
         page["Origin"] = "http://rebound.example:8081"
         self.assertEqual(ask(f"{self.registry}/subjects", headers=page | basic("stranger"))[0], 403)
         self.assertEqual(ask(f"{self.registry}/subjects/rebound/versions", {"schema": AVRO}, headers=page)[0], 403)
