@@ -135,7 +135,10 @@ result<topic_catalog::open_topic*> topic_catalog::fix_offsets(const std::string&
     partitions.push_back({described.name, partition_id(i)});
   if (partitions.empty())
     return fail(errc::leader_not_available, fmt::format("the topic '{}' has no partitions yet", name));
-  MOLDAU_TRY_ASSIGN(const auto ends, context_->wait(client::committed_ends(*admin_, partitions)));
+  const auto list_stable_ends = [&](client::consumer& one) { return one.end_offsets(partitions); };
+  MOLDAU_TRY_ASSIGN(const auto ends, statement_.only_samples
+                                         ? context_->ask(list_stable_ends)
+                                         : context_->wait(client::committed_ends(*admin_, partitions)));
   MOLDAU_TRY_ASSIGN(const auto begins,
                     context_->ask([&](client::consumer& one) { return one.beginning_offsets(partitions); }));
   open_topic topic{.id = described.id};

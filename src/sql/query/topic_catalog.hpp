@@ -23,6 +23,8 @@ class topic_catalog final : public catalog {
     bool needs_all_fields = false;
     /// See `add_record_column`.
     bool has_record_column = false;
+    /// The statement needs only the tables' columns, so it doesn't wait for open transactions.
+    bool only_samples = false;
   };
 
   explicit topic_catalog(read_options options) : options_(std::move(options)) {}

@@ -51,7 +51,7 @@ struct sampled_topic {
 result<sampled_topic> sample_topic(sql::read_options with, client::admin& admin, const std::string& name,
                                    const std::stop_token& stop) {
   sql::topic_catalog topics(std::move(with));
-  topics.begin_statement({.stop = stop});
+  topics.begin_statement({.stop = stop, .only_samples = true});
   const auto open = [&](bool is_plain_name) -> result<sampled_topic> {
     MOLDAU_TRY_ASSIGN(const auto table, topics.open({.name = name, .is_plain_name = is_plain_name}));
     const sql::topic_table::definition& source = dynamic_cast<const sql::topic_table&>(*table).source();

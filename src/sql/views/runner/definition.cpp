@@ -173,7 +173,7 @@ result<definition> define_view(sql::read_options options, client::admin& admin, 
   options.skips_bad_records = true;
   const warning_handler warn = options.on_warning;
   observed_catalog tables(std::move(options), earlier, keeps_columns);
-  tables.topics.begin_statement({.stop = stop});
+  tables.topics.begin_statement({.stop = stop, .only_samples = true});
   auto planned = plan_view(tables, query.text, query.time_zone, warn);
   if (!planned && planned.error().code == errc::invalid_request && !tables.empty_topic_note.empty())
     return fail(errc::unknown_topic_or_partition, planned.error().message + "\n  " + tables.empty_topic_note);
