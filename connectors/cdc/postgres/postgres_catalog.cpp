@@ -107,6 +107,9 @@ result<postgres_catalog::resolved_type> postgres_catalog::resolve_named(const st
       values::common::is_on(all, values::common::typed_values) && !is_plain_text ? name : "";
   out.type.postgres_type = postgres_type;
   if (is_plain_text && modifier > 4) out.type.precision = modifier - 4;
+  // SQL then compares such text without its spaces.
+  if (name == "bpchar" && modifier > 4 && values::common::is_on(all, values::common::typed_values))
+    out.type.postgres_type = "CHAR(" + std::to_string(modifier - 4) + ")";
   if (known == std::end(postgres_types)) {
     if (postgres_text_types.contains(" " + name + " ") || !all.has("include.unknown.datatypes")) return out;
     out.type.kind = all.flag("include.unknown.datatypes") ? field_kind::bytes : field_kind::omitted;

@@ -24,7 +24,8 @@ target_compile_definitions(sql_engine PRIVATE DUCKDB_V2_API_ALLOW_UNSTABLE=1)
 target_link_directories(sql_engine PRIVATE ${folder})
 target_link_libraries(sql_engine PRIVATE moldau_base moldau_values moldau_connector_common_text fmt::fmt -l:libduckdb.so)
 moldau_group_sources(sql_engine)
-target_sources(sql_engine PRIVATE typed/allocation_limit.cpp typed/postgres_operators.cpp typed/typed_results.cpp)
+target_sources(sql_engine PRIVATE typed/allocation_limit.cpp typed/jsonb_operators.cpp typed/narrow_columns.cpp
+               typed/postgres_operators.cpp typed/typed_results.cpp)
 if(NOT MOLDAU_SANITIZE)
   target_link_options(sql_engine PRIVATE -Wl,-z,defs)
   # Only if it was built.

@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "sql/engine/json_aggregates.hpp"
 #include "sql/engine/pivots.hpp"
 #include "sql/engine/postgres_macros.hpp"
 #include "sql/engine/result_origins.hpp"
@@ -38,6 +39,13 @@ bool copies_to_csv(std::span<const std::string_view> tokens) {
     is_csv = is_csv || is_one_of(word, {"csv", "'csv'"}) || word.contains(".csv") || word.contains(".tsv");
   }
   return is_csv;
+}
+
+bool creates(std::span<const std::string_view> tokens, std::initializer_list<std::string_view> kinds) {
+  const auto kind = std::ranges::find_if_not(tokens, [](std::string_view token) {
+    return is_one_of(token, {"create", "or", "replace", "temp", "temporary", "recursive"});
+  });
+  return kind != tokens.begin() && kind != tokens.end() && is_one_of(*kind, kinds);
 }
 
 bool needs_plan(const column& type, bool has_order) {
@@ -173,7 +181,36 @@ std::string statement_adapter::adapt_parts(const std::string& text,
   return out.append(copied, text.data() + text.size());
 }
 
-std::string statement_adapter::adapt(const std::string& text, const plan_request& request, result_sink* sink) {
+std::string statement_adapter::add_postgres_functions(const std::string& text) {
+  const auto tokens = tokenize(connection_, text);
+  // The session's own macro of such a name takes the place of ours.
+  if (creates(tokens, {"macro", "function"})) {
+    const auto list = std::ranges::find(tokens, "(");
+    if (list != tokens.end() && own_macros_.insert(fold_case(*(list - 1))).second &&
+        defined_macros_.contains(fold_case(*(list - 1)))) {
+      execute_statement(connection_, "DROP MACRO IF EXISTS temp." + quote_name(*(list - 1)));
+    }
+  }
+  const auto calls = [&](std::string_view name) {
+    return !own_macros_.contains(name) &&
+           std::ranges::any_of(tokens, [&](std::string_view token) { return is_one_of(token, {name}); });
+  };
+  define_postgres_macros(connection_, [&](std::string_view name) {
+    if (!calls(name)) return false;
+    planner_.require_macros();
+    defined_macros_.emplace(name);
+    return true;
+  });
+  if (!calls("json_agg") && !calls("jsonb_agg")) return text;
+  const auto replace = [&](const std::string& part) {
+    const tree query = syntax_.parse_query(part);
+    return query.is_null() ? part : syntax_.print_query(replace_json_aggregates(syntax_, query));
+  };
+  return starts_query(tokens[0]) || tokens[0] == "(" ? replace(text) : adapt_parts(text, replace);
+}
+
+std::string statement_adapter::adapt(const std::string& given, const plan_request& request, result_sink* sink) {
+  const std::string text = add_postgres_functions(given);
   unplanned_words_.clear();
   earlier_scales_.clear();
   const auto tokens = tokenize(connection_, text);
@@ -190,31 +227,8 @@ std::string statement_adapter::adapt(const std::string& text, const plan_request
     if (of_part == nullptr) earlier_scales_.clear();
     return adapted.value_or(resolved);
   };
-  const auto creates = [&](std::initializer_list<std::string_view> kinds) {
-    const auto kind = std::ranges::find_if_not(tokens, [](std::string_view token) {
-      return is_one_of(token, {"create", "or", "replace", "temp", "temporary", "recursive"});
-    });
-    return kind != tokens.begin() && kind != tokens.end() && is_one_of(*kind, kinds);
-  };
-  const auto find_call = [&](std::string_view name) {
-    return std::ranges::find_if(tokens, [&](std::string_view token) { return is_one_of(token, {name}); });
-  };
-  // The session's own macro of such a name takes the place of ours.
-  if (creates({"macro", "function"})) {
-    const auto list = std::ranges::find(tokens, "(");
-    if (list != tokens.end() && own_macros_.insert(fold_case(*(list - 1))).second &&
-        defined_macros_.contains(fold_case(*(list - 1)))) {
-      execute_statement(connection_, "DROP MACRO IF EXISTS temp." + quote_name(*(list - 1)));
-    }
-  }
-  define_postgres_macros(connection_, [&](std::string_view name) {
-    if (find_call(name) == tokens.end() || own_macros_.contains(name)) return false;
-    planner_.require_macros();
-    defined_macros_.emplace(name);
-    return true;
-  });
-  if (creates({"view"})) return adapt_parts(text, [&](const std::string& part) { return adapt_view(part); });
-  if (creates({"macro", "function"}))
+  if (creates(tokens, {"view"})) return adapt_parts(text, [&](const std::string& part) { return adapt_view(part); });
+  if (creates(tokens, {"macro", "function"}))
     return adapt_parts(text, [&](const std::string& part) { return adapt_macro(part); });
   switch (get(duckdb_v2_sql_statement_get_type, parse_statement(connection_, text))) {
     case DUCKDB_V2_STATEMENT_TYPE_SELECT:

@@ -20,6 +20,8 @@ class statement_adapter {
 
   /// `sink` may be null. It chooses the columns if the statement is a query with a plan.
   [[nodiscard]] std::string adapt(const std::string& text, const plan_request& request, result_sink* sink);
+  /// The part of `adapt` that needs no plan. It defines or replaces the functions of PostgreSQL that the text calls.
+  [[nodiscard]] std::string add_postgres_functions(const std::string& text);
   void require_macros() { planner_.require_macros(); }
   /// For the result of the last statement. See `bound_plan`.
   [[nodiscard]] const std::map<std::size_t, int>& earlier_scales() const { return earlier_scales_; }

@@ -14,6 +14,7 @@
 #include "sql/engine/statements.hpp"
 #include "sql/engine/table_functions.hpp"
 #include "sql/engine/typed/allocation_limit.hpp"
+#include "sql/engine/typed/jsonb_operators.hpp"
 #include "sql/engine/typed/postgres_operators.hpp"
 #include "sql/engine/typed/typed_results.hpp"
 #include "sql/engine/vectors.hpp"
@@ -165,6 +166,14 @@ class database final : public engine, public typed_engine {
     });
   }
 
+  result<void> use_postgres_types() override {
+    context_.narrows_columns = true;
+    return catch_errors([&] {
+      adapter_->require_macros();
+      define_jsonb_operators(connection_);
+    });
+  }
+
   result<typed_result> describe(const typed_query& query) override {
     typed_result out;
     MOLDAU_TRY(
@@ -199,7 +208,7 @@ class database final : public engine, public typed_engine {
   std::string adapt_typed(const typed_query& query) {
     std::string text = unqualify_json_transforms(connection_, query.text);
     if (query.has_postgres_operators) text = use_postgres_operators(connection_, text);
-    return query.is_adapted ? adapt(text, {}, nullptr) : text;
+    return query.is_adapted ? adapt(text, {}, nullptr) : adapter_->add_postgres_functions(text);
   }
 
   /// Runs the body, and forgets the tables and files that it has opened.

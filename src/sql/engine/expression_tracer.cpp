@@ -7,8 +7,10 @@
 
 #include "core/base/assert.hpp"
 #include "sql/engine/planning_types.hpp"
+#include "sql/engine/source_type_rules.hpp"
 #include "sql/engine/value_rules.hpp"
 #include "sql/query/enum_labels.hpp"
+#include "sql/query/source_types.hpp"
 
 namespace moldau::sql::duck {
 namespace {
@@ -17,6 +19,13 @@ using shared_type = std::shared_ptr<const column>;
 
 shared_type make_type(column type) {
   return std::make_shared<const column>(std::move(type));
+}
+
+shared_type with_source_type(const shared_type& type, std::string_view source_type) {
+  if (!type || source_type_of(*type) == source_type) return type;
+  column out = *type;
+  set_source_type(out, source_type);
+  return make_type(std::move(out));
 }
 
 shared_type child_type(const traced_value& parent, std::size_t index) {
@@ -79,8 +88,7 @@ tree use_frame_macros(const tree& part) {
   tree out = map_members(part, use_frame_macros);
   const std::string_view name = out["function_name"].text();
   if (name != "as_time" && name != "error") return out;
-  const tree macro = name == "error" ? "moldau_frame_error" : "moldau_frame_time";
-  return with(with(out, "function_name", macro), "qualified_name", tree::map({{"path", tree::array({macro})}}));
+  return rename_function(out, name == "error" ? "moldau_frame_error" : "moldau_frame_time");
 }
 
 shared_type find_field_type(const traced_value& structure, std::string_view name) {
@@ -126,7 +134,9 @@ shared_type find_result_type(const tree& call, const std::vector<traced_value>& 
     return make_type(std::move(header));
   }
   if ((name == "trim" || name == "ltrim" || name == "rtrim") && arguments.size() == 1 && first.is(type_kind::text))
-    return first.type;
+    return with_source_type(first.type, "");
+  if (const std::string_view computed = compute_source_type(name, arguments); !computed.empty())
+    return with_source_type(make_type({.kind = type_kind::integer}), computed);
   if (name == "map_extract_value") return child_type(first, 1);
   if (name == "to_json" || name == "json") return make_own_json();
   if (name == "struct_pack") {
@@ -184,7 +194,7 @@ traced_value merge_values(const std::vector<traced_value>& values) {
     out.is_double = out.is_double || has_doubles(value);
     out.is_record_value = out.is_record_value || value.is_record_value;
   }
-  out.type = merge_enums(values, out.type);
+  out.type = with_source_type(merge_enums(values, out.type), merge_source_types(values));
   return out;
 }
 
@@ -281,8 +291,10 @@ traced_value expression_tracer::trace_marker(const marker& found) {
   if (found.name == number_marker) return out;
   if (found.name == enum_marker) {
     notes_.is_changed = true;
-    return {syntax_.make(quote_text(find_enum_type(out)))};
+    const std::string_view labels = find_enum_type(out);
+    return {syntax_.make(quote_text(labels.empty() ? find_source_type(out) : labels))};
   }
+  if (found.name == cast_marker) out.expression = choose(remove_padding(syntax_, out), out.expression);
   // The marker stays, because the result may become a view, which is planned again.
   out.expression = syntax_.make(make_marker(found.name, "$1"), {out.expression});
   if (found.name == cast_marker)
@@ -351,6 +363,8 @@ traced_value expression_tracer::trace_cast(const tree& cast) {
   } else if (!is_loose || !(operand.is_null || !string_literal(operand.expression).is_null())) {
     out.uncast = std::make_shared<const traced_value>(operand);
   }
+  if ((target == "bigint" || target == "hugeint") && count_integer_bits(find_source_type(operand)) > 0)
+    out.type = operand.type;
   out.members = operand.members;
   out.is_record_value = operand.is_record_value && (is_text || target == fold_case(header_type_name));
   if (is_loose && out.uncast) ++notes_.open_casts;
@@ -413,6 +427,8 @@ traced_value expression_tracer::trace_function(const tree& expression) {
     if (const auto names = given["lhs"]["column_names"].items(); !names.empty() && !arguments.empty())
       define_column("", names.back().text(), {.type = child_type(arguments[0], 0)});
     traced_value& traced = arguments.emplace_back(trace(given));
+    if (ignores_padding(expression["function_name"].text()))
+      traced.expression = choose(remove_padding(syntax_, traced), traced.expression);
     if (counts_values(expression)) traced.expression = choose(rules_.group_key(traced), traced.expression);
     traced.expression = expressions.emplace_back(choose(rules_.unquote(traced), traced.expression));
   }

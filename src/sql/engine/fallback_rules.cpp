@@ -6,6 +6,7 @@
 #include <cctype>
 #include <set>
 
+#include "sql/engine/source_type_rules.hpp"
 #include "sql/engine/value_rules.hpp"
 #include "sql/query/enum_labels.hpp"
 
@@ -355,8 +356,14 @@ fallback_rules::operands fallback_rules::compare_text(const traced_value& text, 
   return both("moldau_time_key($1)");
 }
 
-std::optional<tree> fallback_rules::compare(std::string_view operation, const traced_value& left,
-                                            const traced_value& right) {
+std::optional<tree> fallback_rules::compare(std::string_view operation, const traced_value& given_left,
+                                            const traced_value& given_right) {
+  const auto left_text = normalize_compared_text(syntax_, given_left, given_right);
+  const auto right_text = normalize_compared_text(syntax_, given_right, given_left);
+  traced_value left = given_left;
+  traced_value right = given_right;
+  left.expression = left_text.value_or(left.expression);
+  right.expression = right_text.value_or(right.expression);
   const bool is_order = operation.contains("THAN");
   const auto make = [&](const tree& first, const tree& second) {
     return with(syntax_.make("$1 = $2", {first, second}), "type", operation);
@@ -368,7 +375,7 @@ std::optional<tree> fallback_rules::compare(std::string_view operation, const tr
     if (const auto found = (this->*rule)(left, right, is_order)) return make(found->first, found->second);
     if (const auto found = (this->*rule)(right, left, is_order)) return make(found->second, found->first);
   }
-  return std::nullopt;
+  return left_text || right_text ? std::optional(make(left.expression, right.expression)) : std::nullopt;
 }
 
 std::optional<tree> fallback_rules::unquote(const traced_value& argument) {

@@ -10,6 +10,7 @@
 #include "sql/engine/macros.hpp"
 #include "sql/engine/planning_types.hpp"
 #include "sql/engine/statements.hpp"
+#include "sql/engine/typed/narrow_columns.hpp"
 #include "sql/engine/value_rules.hpp"
 #include "sql/query/error_text.hpp"
 
@@ -136,6 +137,10 @@ scanned_table planner::describe(const tree& query) {
   if (context_.opened.size() == 1) {
     const auto& [name, source] = context_.opened.front();
     scanned_table out{source->columns(), name};
+    for (column& one : out.columns) {
+      // No rule is for integers or UUIDs.
+      if (context_.narrows_columns && narrow_type_text(one) != type_text(one)) one.kind = type_kind::boolean;
+    }
     if (context_.adds_star_probe && !name.empty()) out.columns.push_back({.name = star_probe_name});
     return out;
   }

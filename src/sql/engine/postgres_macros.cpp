@@ -61,8 +61,6 @@ std::vector<std::pair<std::string_view, std::string>> list_postgres_macros() {
              ELSE error('date_bin needs a positive interval without months; time_bucket takes months') END))sql"},
           {"initcap", R"sql((x) AS array_to_string(list_transform(regexp_extract_all(x, '[\pL\pN]+|[^\pL\pN]+'),
           lambda moldau_word: upper(left(moldau_word, 1)) || lower(substr(moldau_word, 2))), ''))sql"},
-          {"json_agg", "(x) AS to_json(list(x))"},
-          {"jsonb_agg", "(x) AS to_json(list(x))"},
           {"to_jsonb", "(x) AS to_json(x)"},
           {"jsonb_array_length", "(x) AS json_array_length(x::JSON)::INTEGER"},
           {"jsonb_typeof", R"sql((x) AS CASE json_type(x::JSON) WHEN 'VARCHAR' THEN 'string' WHEN 'BIGINT' THEN 'number'

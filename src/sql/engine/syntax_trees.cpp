@@ -46,6 +46,10 @@ tree map_members(const tree& parent, const tree_function& change) {
   return tree::map(entries);
 }
 
+tree rename_function(const tree& call, std::string_view name) {
+  return with(with(call, "function_name", name), "qualified_name", tree::map({{"path", tree::array({name})}}));
+}
+
 bool contains_class(const tree& root, std::string_view expression_class) {
   if (root["class"].text() == expression_class) return true;
   for (std::size_t i = 0; i < root.map_size(); ++i) {

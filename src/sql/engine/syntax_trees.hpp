@@ -19,6 +19,8 @@ using tree_function = std::function<tree(const tree&)>;
 [[nodiscard]] tree with(const tree& object, std::string_view name, const tree& member);
 /// A copy of an object or a list in which `change` has replaced each member that is one too.
 [[nodiscard]] tree map_members(const tree& parent, const tree_function& change);
+/// The same call of another function.
+[[nodiscard]] tree rename_function(const tree& call, std::string_view name);
 [[nodiscard]] bool contains_class(const tree& root, std::string_view expression_class);
 /// The text of a string constant, also below casts to text.
 [[nodiscard]] const tree& string_literal(const tree& expression);

@@ -9,6 +9,7 @@
 #include "sql/engine/files.hpp"
 #include "sql/engine/filters.hpp"
 #include "sql/engine/json_files.hpp"
+#include "sql/engine/typed/narrow_columns.hpp"
 #include "sql/engine/typed/typed_results.hpp"
 #include "sql/engine/vectors.hpp"
 
@@ -21,6 +22,12 @@ using error_slot = duckdb_v2_error_info_handle*;
 struct bound_table {
   std::shared_ptr<const table> source;
   row_filter filter = {};
+};
+
+struct running_scan {
+  std::shared_ptr<table_scan> scan;
+  /// The chosen columns, if the engine narrows any of them.
+  std::vector<column> narrowed = {};
 };
 
 template <typename Setter, typename Info, typename State>
@@ -98,7 +105,8 @@ void bind_table(duckdb_v2_function_bind_info_handle info, duckdb_v2_table_functi
     const auto factory = get(duckdb_v2_context_get_factory, context);
     const auto source = Open(tables, factory, info);
     for (const column& one : source->columns()) {
-      call(duckdb_v2_table_function_bind_add_result_column, out, str(one.name), parse_type(factory, type_text(one)));
+      call(duckdb_v2_table_function_bind_add_result_column, out, str(one.name),
+           parse_type(factory, tables.narrows_columns ? narrow_type_text(one) : type_text(one)));
     }
     if (tables.adds_star_probe && Open != &open_json)
       call(duckdb_v2_table_function_bind_add_result_column, out, str(star_probe_name), parse_type(factory, "BIGINT"));
@@ -121,24 +129,32 @@ void start_scan(duckdb_v2_table_function_init_global_info_handle info, duckdb_v2
     std::vector<std::size_t> chosen(get(duckdb_v2_table_function_init_global_get_column_count, info));
     for (std::size_t i = 0; i < chosen.size(); ++i)
       chosen[i] = get(duckdb_v2_table_function_init_global_get_column_index, info, i);
-    const auto scan = value_or_throw(bound.source->scan(std::move(chosen), bound.filter));
-    call(duckdb_v2_table_function_init_global_set_max_threads, info, std::max<std::size_t>(1, scan->readers_max()));
-    store_state(duckdb_v2_table_function_init_global_set_global_state, info, scan);
+    running_scan started{value_or_throw(bound.source->scan(chosen, bound.filter))};
+    if (load_state<table_context>(duckdb_v2_table_function_init_global_get_user_data, info).narrows_columns) {
+      for (const std::size_t index : chosen) started.narrowed.push_back(bound.source->columns().at(index));
+      if (std::ranges::equal(started.narrowed, started.narrowed, {}, narrow_type_text, type_text))
+        started.narrowed.clear();
+    }
+    call(duckdb_v2_table_function_init_global_set_max_threads, info,
+         std::max<std::size_t>(1, started.scan->readers_max()));
+    store_state(duckdb_v2_table_function_init_global_set_global_state, info, std::move(started));
   });
 }
 
 void start_reader(duckdb_v2_table_function_init_local_info_handle info, duckdb_v2_context_handle, error_slot failed) {
   run_callback(duckdb_v2_table_function_init_local_get_user_data, info, failed, [&](catalog&) {
-    const auto& scan =
-        load_state<std::shared_ptr<table_scan>>(duckdb_v2_table_function_init_local_get_global_state, info);
-    store_state(duckdb_v2_table_function_init_local_set_local_state, info, scan->add_reader());
+    const auto& running = load_state<running_scan>(duckdb_v2_table_function_init_local_get_global_state, info);
+    store_state(duckdb_v2_table_function_init_local_set_local_state, info, running.scan->add_reader());
   });
 }
 
-void read_chunk(duckdb_v2_table_function_exec_info_handle info, duckdb_v2_context_handle, error_slot failed) {
+void read_chunk(duckdb_v2_table_function_exec_info_handle info, duckdb_v2_context_handle context, error_slot failed) {
   run_callback(duckdb_v2_table_function_exec_get_user_data, info, failed, [&](catalog&) {
     const auto& reader = load_state<std::unique_ptr<batch_reader>>(duckdb_v2_table_function_exec_get_local_state, info);
     const auto chunk = get(duckdb_v2_table_function_exec_get_output_chunk, info);
+    const auto& narrowed = load_state<running_scan>(duckdb_v2_table_function_exec_get_global_state, info).narrowed;
+    if (!narrowed.empty())
+      return write_narrow_rows(get(duckdb_v2_context_get_factory, context), *reader, narrowed, chunk);
     if (write_stored_rows(*reader, chunk)) return;
     const auto buffers = value_or_throw(reader->read(get(duckdb_v2_data_chunk_get_capacity, chunk)));
     for (std::size_t i = 0; i < buffers.size(); ++i)

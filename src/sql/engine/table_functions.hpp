@@ -21,6 +21,8 @@ struct table_context {
   catalog* tables = nullptr;
   pipe_copies pipes;
   bool is_locked = false;
+  /// See narrow_columns.hpp.
+  bool narrows_columns = false;
   duckdb_v2_instance_handle instance = nullptr;
   std::stop_token stop = {};
   /// Those of the running statement, which may bind them several times.

@@ -16,7 +16,7 @@ namespace moldau::sql {
 /// The error for a value without a rank ends with this, so a plan has it exactly if it ranks an enum.
 inline constexpr std::string_view unknown_label_text = " is no label of the enum; cast the column to VARCHAR";
 
-/// `engine::rewrite` replaces a marker of this name by a constant: the enum type of its operand, or an empty text.
+/// `engine::rewrite` replaces a marker of this name by a constant: its operand's enum type or source type, if any.
 inline constexpr std::string_view enum_marker = "enum";
 
 [[nodiscard]] inline bool is_enum_type(std::string_view type) {

@@ -15,6 +15,7 @@
 #include "sql/query/inference.hpp"
 #include "sql/query/latest_rules.hpp"
 #include "sql/query/partition_reader.hpp"
+#include "sql/query/source_type_census.hpp"
 #include "sql/query/table_versions.hpp"
 #include "sql/query/view_table.hpp"
 #include "sql/records/schema_history.hpp"
@@ -198,7 +199,9 @@ class sampler {
       // Protobuf records may hold another message than the schema's first.
       if (!schema || (sampled_records_ > 0 && !schema_names_.contains(schema.name()))) continue;
       if (has_changes_) schema = values::find_field_type(schema, "after");
-      if (schema && schema.type() == connect::schema_type::structure) rows_.add_schema(schema);
+      if (!schema || schema.type() != connect::schema_type::structure) continue;
+      rows_.add_schema(schema);
+      source_types_.add_schema(schema);
     }
   }
 
@@ -234,6 +237,7 @@ class sampler {
       versions_.find_histories(row.children);
       for (column& field : row.children) {
         enums_.describe(field);
+        source_types_.describe(field);
         layout_.add(column_source::field, std::move(field));
       }
     }
@@ -299,8 +303,9 @@ class sampler {
     if (!change || !has_fields(change->row.value)) return;
     rows_.add(change->row.schema, change->row.value);
     enums_.add(change->row.value, content["source"]["connector"].text() == "postgresql");
-    if ((has_captured_schema_ || values::is_change_event(content)) &&
-        change->operation != values::row_operation::remove)
+    if (change->operation == values::row_operation::remove) return;
+    source_types_.add(change->row.value, timestamp_ms);
+    if (has_captured_schema_ || values::is_change_event(content))
       versions_.add(content["source"], change->row.value, timestamp_ms);
   }
 
@@ -318,6 +323,7 @@ class sampler {
   type_inference scalars_;
   table_versions versions_;
   enum_census enums_;
+  source_type_census source_types_;
   std::set<std::string, std::less<>> schema_names_;
   /// For example, the registry doesn't know the id with which a value begins.
   std::string bytes_reason_;

@@ -66,14 +66,25 @@ struct typed_query {
   std::stop_token stop = {};
   /// A larger result fails with `message_too_large`.
   std::size_t result_bytes_max = SIZE_MAX;
-  /// Whether `/` and `LIKE` have PostgreSQL's meaning.
+  /// Whether `/`, `LIKE` and `sum` have PostgreSQL's meaning.
   bool has_postgres_operators = false;
 };
+
+struct operator_name {
+  std::string_view in_postgres;
+  std::string_view in_engine;
+};
+
+/// DuckDB's parser refuses these operators, or gives them another precedence. Longer ones come first.
+inline constexpr operator_name jsonb_operator_names[] = {{"#>>", "~@>>"}, {"#>", "~@>"}, {"?|", "@|"},
+                                                         {"?&", "@&"},    {"?", "@~"},   {"->", "~>"}};
 
 /// Every `engine` is also one of these, with the same errors and threading.
 class typed_engine {
  public:
   virtual ~typed_engine() = default;
+  /// Gives columns their source types, and defines the type `jsonb` with its operators. Call it once, before any query.
+  [[nodiscard]] virtual result<void> use_postgres_types() = 0;
   /// Binds the query without running it.
   [[nodiscard]] virtual result<typed_result> describe(const typed_query& query) = 0;
   [[nodiscard]] virtual result<typed_result> fetch(const typed_query& query) = 0;

@@ -6,6 +6,7 @@
 
 #include "sql/query/enum_labels.hpp"
 #include "sql/query/inference.hpp"
+#include "sql/query/source_types.hpp"
 #include "sql/records/view_header.hpp"
 
 namespace moldau::sql {
@@ -35,8 +36,14 @@ result<topic_table::definition> resolve_view(topic_table::definition topic, clie
   type_inference row;
   row.add_schema(types->value);
   column fields = row.to_column();
-  for (std::size_t i = 0; i < fields.children.size(); ++i)
-    set_enum_type(fields.children[i], enum_type_of(types->value.field_type(i)));
+  for (std::size_t i = 0; i < fields.children.size(); ++i) {
+    column& field = fields.children[i];
+    set_enum_type(field, enum_type_of(types->value.field_type(i)));
+    // The sample has no source type if a value doesn't fit it.
+    const std::string_view source_type = read_source_type(types->value.field_type(i));
+    const auto seen = std::ranges::find(sampled.fields(), field.field, &column::field);
+    if (seen == sampled.fields().end() || source_type_of(*seen) == source_type) set_source_type(field, source_type);
+  }
   for (column& field : fields.children) layout.add(column_source::field, std::move(field));
   if (has_record_column) add_record_column(layout);
   topic.layout = std::make_shared<topic_layout>(std::move(layout));

@@ -26,11 +26,12 @@ value describe_view_type(const connect::schema& type) {
       fields.emplace_back(type.field_name(i), describe_view_type(type.field_type(i)));
     return value::map(fields);
   }
+  std::string name(find_json_type_name(type));
   if (type.name() == connect::decimal_name)
-    return fmt::format("decimal({},{})", type.parameter("connect.decimal.precision").value_or("38"), type.scale());
-  // An interval's values are SQL's text, and the name "interval" stands for ISO 8601. An enum names its labels.
-  if (const auto own = type.parameter(values::postgres_type_parameter)) return fmt::format("string:{}", *own);
-  const std::string_view name = find_json_type_name(type);
+    name = fmt::format("decimal({},{})", type.parameter("connect.decimal.precision").value_or("38"), type.scale());
+  // An interval's values are SQL's text, and the name "interval" stands for ISO 8601. An enum's labels and a source
+  // type also follow a colon.
+  if (const auto own = type.parameter(values::postgres_type_parameter)) return fmt::format("{}:{}", name, *own);
   return name.empty() ? "json" : name;
 }
 

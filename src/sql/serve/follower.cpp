@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "moldau/connect/config.hpp"
 #include "sql/query/copy_client_id.hpp"
 #include "sql/query/partition_reader.hpp"
 #include "sql/query/topic_catalog.hpp"
@@ -16,8 +17,10 @@ namespace moldau::serve {
 namespace {
 
 constexpr std::int64_t ends_interval_ms = 1000;
-/// After a longer delay, compaction may have removed tombstones, or made gaps that look like the ends of commits.
-constexpr std::int64_t reload_delay_ms = 60'000;
+/// After a longer delay, compaction may have removed tombstones, or made gaps that look like the ends of commits. A
+/// short `delete.retention.ms` lowers it, but a copy notices its progress only about once a second.
+constexpr std::int64_t reload_delay_max_ms = 60'000;
+constexpr std::int64_t reload_delay_min_ms = 5000;
 
 /// Reads the view's status with the consumer of the call before, if there was one.
 void read_view_warning(served_table& table, const options& with, client::admin& admin,
@@ -123,7 +126,8 @@ class copy_reader {
 
   result<void> load() {
     // Compaction may remove a key's record for a later one beyond the ends. So the load ends with a quick round.
-    for (int round = 0; round < 2 || now_ms() - target_ms_ > ends_interval_ms * 10; ++round) {
+    for (int round = 0; round < 2 || now_ms() - target_ms_ > std::min(ends_interval_ms * 10, reload_delay_ms_);
+         ++round) {
       MOLDAU_TRY(list_ends());
       while (!has_reached_target()) {
         if (now_ms() - progress_ms_ > options_.reading.consumer.client.api_timeout_ms)
@@ -177,9 +181,13 @@ class copy_reader {
     MOLDAU_TRY_ASSIGN(const client::described_topic topic, describe());
     if (topic.id != id_ || topic.partitions.size() != partitions_.size())
       return fail(errc::log_truncated, "its topic is new, or has more partitions");
-    if (!is_view() && ++listings_ % 10 == 0) {
+    if (listings_++ % 10 == 0) {
       MOLDAU_TRY_ASSIGN(auto configs, views::read_topic_configs(admin_, table_.name()));
-      if (configs["cleanup.policy"] != "compact") return fail(errc::log_truncated, "its cleanup.policy has changed");
+      if (!is_view() && configs["cleanup.policy"] != "compact")
+        return fail(errc::log_truncated, "its cleanup.policy has changed");
+      reload_delay_ms_ =
+          std::clamp(connect::detail::parse<std::int64_t>(configs["delete.retention.ms"]).value_or(INT64_MAX),
+                     reload_delay_min_ms, reload_delay_max_ms);
     }
     // Compaction leaves a partition's beginning alone.
     MOLDAU_TRY_ASSIGN(
@@ -201,8 +209,9 @@ class copy_reader {
   result<void> poll(bool stops_at_target) {
     MOLDAU_TRY_ASSIGN(const client::polled polled,
                       consumer_->poll(std::chrono::milliseconds(stops_at_target ? 50 : 250)).stopped_by(stop_).get());
-    if (!stops_at_target && now_ms() - current_ms_ > reload_delay_ms)
-      return fail(errc::log_truncated, "it has fallen behind its topic for over a minute");
+    if (!stops_at_target && now_ms() - current_ms_ > reload_delay_ms_)
+      return fail(errc::log_truncated,
+                  fmt::format("it has been behind its topic for over {} s", reload_delay_ms_ / 1000));
     std::map<topic_partition, offset> stable_ends;
     for (const client::record_batch& batch : polled.batches) {
       const topic_partition partition{table_.name(), batch.partition()};
@@ -258,6 +267,7 @@ class copy_reader {
   /// The time of the last target that was reached.
   std::int64_t current_ms_ = 0;
   std::int64_t progress_ms_ = 0;
+  std::int64_t reload_delay_ms_ = reload_delay_max_ms;
   std::uint64_t listings_ = 0;
 };
 

@@ -7,6 +7,7 @@
 #include "sql/query/enum_labels.hpp"
 #include "sql/query/error_text.hpp"
 #include "sql/query/names.hpp"
+#include "sql/query/source_types.hpp"
 #include "sql/views/errors.hpp"
 #include "sql/views/planner/translator.hpp"
 
@@ -151,15 +152,16 @@ plan plan_columns(sql::engine& engine, const sql_syntax& syntax, const std::stri
   return out;
 }
 
-/// For each of the result's `names`: its enum type, or an empty text.
-std::vector<std::string> find_enum_types(sql::engine& engine, const sql_syntax& syntax, const std::string& query,
-                                         std::span<const bound_input> inputs, std::span<const std::string> names) {
+/// For each of the result's `names`: its enum type, its source type, or an empty text.
+std::vector<std::string> find_declared_types(sql::engine& engine, const sql_syntax& syntax, const std::string& query,
+                                             std::span<const bound_input> inputs, std::span<const std::string> names) {
   std::vector<std::string> out;
-  const auto has_enum = [](const bound_input& input) {
-    return std::ranges::any_of(input.table->columns(),
-                               [](const sql::column& one) { return !sql::enum_type_of(one).empty(); });
+  const auto has_any = [](const bound_input& input) {
+    return std::ranges::any_of(input.table->columns(), [](const sql::column& one) {
+      return !sql::enum_type_of(one).empty() || !sql::source_type_of(one).empty();
+    });
   };
-  if (std::ranges::any_of(inputs, has_enum)) {
+  if (std::ranges::any_of(inputs, has_any)) {
     const syntax_tree answer = syntax.parse_query(value_or_throw(engine.rewrite(fmt::format(
         "SELECT CASE WHEN 'moldau:{}' IS NOT NULL THEN COLUMNS(*) END FROM ({}\n)", sql::enum_marker, query))));
     const syntax_tree& items = answer.at("select_list");
@@ -171,13 +173,24 @@ std::vector<std::string> find_enum_types(sql::engine& engine, const sql_syntax& 
       }
       std::string& type = out.emplace_back();
       std::ignore = has_object(item, [&](const syntax_tree& part) {
-        if (sql::is_enum_type(text_of(part, "text"))) type = text_of(part, "text");
+        if (const std::string text(text_of(part, "text")); sql::is_enum_type(text) || sql::is_source_type(text))
+          type = text;
         return false;
       });
     }
   }
   out.resize(names.size());
   return out;
+}
+
+/// The column's type in the plan. `declared` is from `find_declared_types`.
+std::string add_declared_type(const std::string& type, const std::string& declared) {
+  if (sql::is_enum_type(declared)) return type == "VARCHAR" ? declared : type;
+  // The header has no names for these two.
+  if (type == "UUID" || type == "SMALLINT") return sql::with_source_comment(type, type);
+  const bool is_whole = type == "BIGINT" || type == "HUGEINT" || type == "DECIMAL(38,0)";
+  const bool suits = sql::count_integer_bits(declared) > 0 ? is_whole : !declared.empty() && type == "VARCHAR";
+  return suits && declared != type ? sql::with_source_comment(type, declared) : type;
 }
 
 plan make_plan(sql::catalog& topics, const std::string& text, const std::string& time_zone,
@@ -206,7 +219,8 @@ plan make_plan(sql::catalog& topics, const std::string& text, const std::string&
     const auto rewritten = engine->rewrite(syntax.print_query(query));
     return rewritten && engine->fetch_texts("DESCRIBE\n" + *rewritten);
   });
-  const std::vector<std::string> enums = find_enum_types(*engine, syntax, syntax.print_query(query), inputs, names);
+  const std::vector<std::string> declared =
+      find_declared_types(*engine, syntax, syntax.print_query(query), inputs, names);
   query = syntax.parse_query(value_or_throw(engine->rewrite(syntax.print_query(query))));
   inputs = bind_inputs(syntax, tables, query);
   for (bound_input& input : inputs) input = tables.inputs.at(input.input.request.name);
@@ -218,7 +232,7 @@ plan make_plan(sql::catalog& topics, const std::string& text, const std::string&
     auto column = made.columns.begin();
     for (std::size_t i = 0; i < names.size(); ++i) {
       if (omitted[i]) continue;
-      if (!enums[i].empty() && column->type == "VARCHAR") column->type = enums[i];
+      column->type = add_declared_type(column->type, declared[i]);
       ++column;
     }
     return made;

@@ -2,10 +2,13 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <map>
 #include <set>
+#include <utility>
 #include <vector>
 
+#include "sql/engine/fallback_rules.hpp"
 #include "sql/engine/statements.hpp"
 #include "sql/engine/syntax_trees.hpp"
 #include "sql/query/names.hpp"
@@ -13,10 +16,23 @@
 namespace moldau::sql::duck {
 namespace {
 
-/// DuckDB's setting `integer_division` would truncate a sum too, which is a `numeric` in PostgreSQL. The products
-/// let the adapter read an operand's text as a number.
+/// DuckDB's setting `integer_division` would truncate a sum of `bigint` too, which is a `numeric` in PostgreSQL.
+/// The products let the adapter read an operand's text as a number.
 constexpr const char* division_pattern =
     "replace_type($1 * 1, NULL::HUGEINT, NULL::DOUBLE) // replace_type($2 * 1, NULL::HUGEINT, NULL::DOUBLE)";
+
+/// PostgreSQL's sum of smaller integers is a `bigint`. `$2` has the argument's type, and the binder then drops it.
+constexpr const char* sum_pattern =
+    "replace_type($1, NULL::HUGEINT, replace_type(replace_type(replace_type($2, NULL::BIGINT, NULL::HUGEINT), "
+    "NULL::INTEGER, NULL::BIGINT), NULL::SMALLINT, NULL::BIGINT))";
+
+/// Whether the syntax alone shows that it is a `jsonb`.
+bool is_jsonb(const tree& expression) {
+  static const std::set<std::string_view> makers = {"jsonb_agg", "jsonb_build_array", "jsonb_build_object",
+                                                    "jsonb_concat", "to_jsonb"};
+  return fold_case(expression["type_expr"]["type_name"].text()) == "jsonb" ||
+         makers.contains(expression["function_name"].text());
+}
 
 /// The name of a column without an alias; empty if PostgreSQL has none for it.
 std::string choose_column_name(const tree& expression) {
@@ -44,8 +60,14 @@ std::string choose_column_name(const tree& expression) {
 
 struct operator_rewriter {
   tree rewrite(const tree& node, bool is_outermost = false) {
-    tree out = map_members(node, [&](const tree& member) { return rewrite(member); });
-    if (node["class"].text() == "FUNCTION") {
+    tree out = map_members(node, [&](const tree& member) {
+      const bool is_pivot_list = node["type"].text() == "PIVOT" && &member == &node["aggregates"];
+      const bool was_in_pivot = std::exchange(is_in_pivot, is_in_pivot || is_pivot_list);
+      const tree changed = rewrite(member);
+      is_in_pivot = was_in_pivot;
+      return changed;
+    });
+    if (node["class"].text() == "FUNCTION" || node["class"].text() == "WINDOW") {
       const tree call = rewrite_call(out);
       return call.is_null() ? out : with(call, "alias", node["alias"]);
     }
@@ -75,13 +97,13 @@ struct operator_rewriter {
     const std::string_view name = call["function_name"].text();
     std::vector<tree> arguments;
     for (const tree& argument : call["arguments"].items()) arguments.push_back(argument["expression"]);
-    if ((name == "json_agg" || name == "jsonb_agg") && arguments.size() == 1) {
-      if (const std::string_view table = arguments[0]["relation_name"].text(); !table.empty())
-        arguments[0] = syntax.make(quote_name(table));
-      tree list = syntax.make("list($1)", arguments);
-      for (const char* clause : {"filter", "order_bys", "distinct"}) list = with(list, clause, call[clause]);
-      return syntax.make("to_json($1)", {list});
+    if (name == "sum" && arguments.size() == 1 && !is_in_pivot) {
+      const tree sum = with(call, "alias", "");
+      return syntax.make(sum_pattern,
+                         {sum, with_arguments(rename_function(sum, "max"), {syntax.make("$1 * 1", arguments)})});
     }
+    if (call["class"].text() == "WINDOW") return {};
+    if (name == "||" && std::ranges::any_of(arguments, is_jsonb)) return syntax.make("jsonb_concat($1, $2)", arguments);
     std::string pattern = choose_call_pattern(name, arguments);
     if (pattern.empty() && arguments.size() == 2) pattern = choose_pattern(name);
     return pattern.empty() ? tree() : syntax.make(pattern, arguments);
@@ -124,6 +146,8 @@ struct operator_rewriter {
   /// The numbers of the divisions that stay as they are.
   std::set<std::size_t> kept_divisions = {};
   std::size_t division_count = 0;
+  /// Each expression after a pivot's `USING` may have only one aggregate.
+  bool is_in_pivot = false;
 };
 
 /// `//` takes no interval, and only the binder knows an operand's type.

@@ -17,7 +17,7 @@ std::size_t measure_event(const commit_event& of) {
 }  // namespace
 
 void append_change(std::string& to, const table_shape& shape, const row_store::change& change) {
-  to.append(R"({"key":)").append(change.row.alias.value_or(change.row.key)).append(R"(,"value":)");
+  to.append(change_start).append(change.row.lookup_key()).append(R"(,"value":)");
   if (change.is_removal) {
     to += "null";
   } else {
@@ -41,8 +41,11 @@ commit_event make_commit_event(const table_shape& shape, std::span<const row_sto
       const std::size_t start = text.size();
       append_change(text, shape, change);
       if (text.size() > event_bytes_max) return {.mark = std::move(out.mark)};
-      out.entries.push_back({hash_key(change.row.alias.value_or(change.row.key)), static_cast<std::uint32_t>(start),
-                             static_cast<std::uint32_t>(text.size() - start)});
+      for (const std::string_view key : {change.row.lookup_key(), find_first_part(change.row.lookup_key())}) {
+        if (key.empty()) continue;
+        out.entries.push_back(
+            {hash_key(key), static_cast<std::uint32_t>(start), static_cast<std::uint32_t>(text.size() - start)});
+      }
     }
   }
   append_event_end(text, out.mark);

@@ -19,7 +19,7 @@ namespace moldau::serve {
 /// A commit as a server-sent event. All subscribers share it.
 struct commit_event {
   struct entry {
-    /// Of the key as a lookup spells it.
+    /// Of the key as a lookup spells it. A key of several parts has another entry, for its first part.
     key_hash key;
     std::uint32_t start = 0;
     std::uint32_t size = 0;
@@ -36,6 +36,7 @@ struct commit_event {
 
 /// `{"key":{...},"value":{...}}`, with a null value for a removal.
 void append_change(std::string& to, const table_shape& shape, const row_store::change& change);
+inline constexpr std::string_view change_start = R"({"key":)";
 inline constexpr std::string_view commit_event_start = "event: commit\ndata: {\"changes\":[";
 /// Ends the list of changes, and the event.
 void append_event_end(std::string& to, const commit_mark& mark);

@@ -8,6 +8,7 @@
 #include "core/base/assert.hpp"
 #include "core/values/json.hpp"
 #include "sql/records/view_header.hpp"
+#include "sql/serve/copy/narrow_cells.hpp"
 #include "sql/views/dataflow.hpp"
 
 namespace moldau::serve {
@@ -63,7 +64,6 @@ result<void> copy_builder::finish_loading() {
   if (!bad_keys_.empty()) return std::unexpected(bad_keys_.begin()->second);
   if (unreadable_.size() > unreadable_keys_max) return fail(errc::invalid_record, unreadable_.begin()->second);
   is_loading_ = false;
-  places_ = {};
   copy_->history.start_at(make_mark());
   return publish(make_mark());
 }
@@ -89,6 +89,7 @@ result<void> copy_builder::publish(commit_mark mark) {
   for (; row_offsets_.size() > table_copy::recent_rows_max; row_offsets_.pop_front())
     copy_->rows.stage_removal(make_offset_key(row_offsets_.front()));
   open_bytes_ = 0;
+  copy_->rows.note_other_bytes(places_.bucket_count() * sizeof(decltype(places_)::value_type));
   if (!is_loading_ && !unreadable_.empty() && !shared_unreadable_)
     shared_unreadable_ = std::make_shared<std::map<key_hash, std::string>>(unreadable_);
   mark.unreadable = shared_unreadable_;
@@ -143,7 +144,13 @@ result<void> copy_builder::stage_decoded(std::string_view key) {
   encoded_.clear();
   views::encode_rows(rows_->buffers(), encoded_);
   const std::string_view cells = encoded_.row(0);
-  return copy_->rows.stage({key, shape_.is_view() ? find_alias(key, cells) : std::nullopt, cells});
+  return stage({key, shape_.is_view() ? find_alias(key, cells) : std::nullopt, cells});
+}
+
+result<void> copy_builder::stage(const stored_row& row) {
+  if (const sql::column* const misfit = shape_.has_source_types ? find_misfit(shape_.columns, row.cells) : nullptr)
+    return fail(errc::invalid_record, fmt::format("the column {} needs a wider type", sql::quote_name(misfit->name)));
+  return copy_->rows.stage(row);
 }
 
 sql::cell_content copy_builder::find_alias(std::string_view key, std::string_view cells) {

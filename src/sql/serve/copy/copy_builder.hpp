@@ -57,6 +57,8 @@ class copy_builder {
   [[nodiscard]] std::set<std::string> list_lacking_columns() const;
   void make_decoder();
   [[nodiscard]] result<void> stage_decoded(std::string_view key);
+  /// Fails if a cell doesn't fit its source type. The next copy's sample then finds the same, and drops that type.
+  [[nodiscard]] result<void> stage(const stored_row& row);
   [[nodiscard]] sql::cell_content find_alias(std::string_view key, std::string_view cells);
   /// While loading, a later record of the key may replace the bad one.
   [[nodiscard]] result<void> note_bad_record(std::string_view key, const record_view& record, error why);
@@ -85,7 +87,7 @@ class copy_builder {
   std::vector<key_hash> newly_unreadable_;
   /// Of a captured table: the rows that are null in a column which some records have lacked.
   boost::unordered_flat_set<key_hash> doubtful_keys_;
-  /// While several partitions are loaded: the place of each key's last record.
+  /// With several partitions: the place of each key's last record.
   boost::unordered_flat_map<key_hash, sql::record_place> places_;
   /// For a view without a key: the offsets of its rows, and the size of the unfinished commit.
   std::deque<std::int64_t> row_offsets_;

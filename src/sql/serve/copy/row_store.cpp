@@ -1,8 +1,5 @@
 #include "sql/serve/copy/row_store.hpp"
 
-#define XXH_INLINE_ALL
-#include <xxhash.h>
-
 #include <algorithm>
 #include <ranges>
 
@@ -14,13 +11,10 @@ namespace moldau::serve {
 namespace {
 
 constexpr std::size_t segment_bytes = std::size_t{256} << 10U;
+/// With the pointers of its node.
+constexpr std::size_t leading_entry_bytes = 64;
 
 }  // namespace
-
-key_hash hash_key(std::string_view key) {
-  const XXH128_hash_t hash = XXH3_128bits(key.data(), key.size());
-  return {hash.low64, hash.high64};
-}
 
 result<void> commit_mark::check_keys(std::span<const key_hash> keys) const {
   if (!unreadable) return {};
@@ -46,8 +40,31 @@ std::optional<stored_row> row_store::find_staged(const key_hash& key) const {
 
 std::optional<stored_row> row_store::find(const key_hash& key) const {
   const auto alias = aliases_.find(key);
-  const auto found = index_.find(alias == aliases_.end() ? key : alias->second);
+  const key_hash& own = alias == aliases_.end() ? key : alias->second;
+  if (const auto changed = unmerged_.find(own); changed != unmerged_.end())
+    return changed->second.transform([&](location at) { return row_at(at); });
+  const auto found = index_.find(own);
   return found == index_.end() ? std::nullopt : std::optional(row_at(found->second));
+}
+
+std::optional<commit_mark> row_store::look_up_all(const key_selection& wanted,
+                                                  const std::function<void(const stored_row&)>& visit) const {
+  std::vector<stored_row> rows;
+  std::size_t examined = 0;
+  const std::scoped_lock lock(mutex_);
+  for (const std::string& prefix : wanted.prefixes) {
+    const std::uint64_t first = hash_key(find_first_part(prefix)).low;
+    for (auto entry = leading_.lower_bound({first, {}}); entry != leading_.end() && entry->first == first; ++entry) {
+      if (++examined > leading_rows_max) return std::nullopt;
+      const std::optional<stored_row> row = find(entry->second);
+      if (row && row->lookup_key().starts_with(prefix)) rows.push_back(*row);
+    }
+  }
+  for (const stored_row& row : rows) visit(row);
+  for (const key_hash& key : wanted.keys) {
+    if (const std::optional<stored_row> row = find(key); row && !wanted.has_prefix_of(row->lookup_key())) visit(*row);
+  }
+  return mark_;
 }
 
 result<void> row_store::open_segment(std::size_t row_bytes) {
@@ -97,7 +114,6 @@ std::vector<row_store::change> row_store::list_staged() const {
   boost::unordered_flat_set<key_hash> seen(staged_.size());
   for (const staged_change& one : std::views::reverse(staged_)) {
     if (!seen.insert(one.key).second) continue;
-    // This also brings the entry into the processor's cache before `publish` takes the lock.
     const auto before = index_.find(one.key);
     if (one.row || before != index_.end()) out.push_back({row_at(one.row ? *one.row : before->second), !one.row});
   }
@@ -105,37 +121,97 @@ std::vector<row_store::change> row_store::list_staged() const {
   return out;
 }
 
-void row_store::remove_row(location at, const key_hash& key) {
-  segment_slot& slot = slots_[at.slot];
-  slot.part.segment->removed_at[at.row].store(version_, std::memory_order_relaxed);
-  MOLDAU_ASSERT(slot.current_rows > 0);
-  --slot.current_rows;
-  if (aliases_.empty()) return;
-  const sql::cell_content alias = row_at(at).alias;
-  const auto found = alias ? aliases_.find(hash_key(*alias)) : aliases_.end();
-  if (found != aliases_.end() && found->second == key) aliases_.erase(found);
+row_store::change_map row_store::replace_rows(std::vector<alias_change>& aliases) {
+  change_map changes(staged_.size());
+  for (const staged_change& one : staged_) {
+    const auto [change, is_first] = changes.try_emplace(one.key);
+    if (const auto known = is_first ? index_.find(one.key) : index_.end(); known != index_.end())
+      change->second = known->second;
+    if (const std::optional<location> before = std::exchange(change->second, one.row)) {
+      segment_slot& slot = slots_[before->slot];
+      slot.part.segment->removed_at[before->row].store(version_ + 1, std::memory_order_relaxed);
+      MOLDAU_ASSERT(slot.current_rows > 0);
+      --slot.current_rows;
+      const sql::cell_content alias = aliases_.empty() && aliases.empty() ? std::nullopt : row_at(*before).alias;
+      if (alias) aliases.push_back({hash_key(*alias), one.key, true});
+    }
+    if (one.row) ++slots_[one.row->slot].current_rows;
+    if (one.has_alias) aliases.push_back({hash_key(*row_at(*one.row).alias), one.key});
+  }
+  return changes;
+}
+
+std::optional<row_store::leading_entry> row_store::make_leading_entry(location at, const key_hash& key) const {
+  const std::string_view first = find_first_part(row_at(at).lookup_key());
+  return first.empty() ? std::nullopt : std::optional(leading_entry(hash_key(first).low, key));
+}
+
+void row_store::reserve_index(std::size_t added) {
+  if (index_.size() + added <= index_.max_load()) return;
+  decltype(index_) larger;
+  larger.reserve(index_.size() + std::max(added, index_.size() / 2));
+  larger.insert(index_.begin(), index_.end());
+  const std::scoped_lock lock(mutex_);
+  index_.swap(larger);
+}
+
+void row_store::merge_change(const key_hash& key, std::optional<location> row) {
+  const auto known = index_.find(key);
+  if (known != index_.end() && row) {
+    known->second = *row;
+  } else if (known != index_.end()) {
+    const auto entry = leading_.empty() ? std::nullopt : make_leading_entry(known->second, key);
+    const auto leading = entry ? leading_.find(*entry) : leading_.end();
+    const std::scoped_lock lock(mutex_);
+    index_.erase(known);
+    if (leading != leading_.end()) leading_.erase(leading);
+  } else if (row) {
+    reserve_index(1);
+    const std::scoped_lock lock(mutex_);
+    index_.emplace(key, *row);
+  }
 }
 
 void row_store::apply_staged(commit_mark* mark) {
-  const std::scoped_lock lock(mutex_);
-  ++version_;
-  if (mark != nullptr) mark_ = std::move(*mark);
-  for (const staged_change& one : staged_) {
-    if (!one.row) {
-      if (const auto found = index_.find(one.key); found != index_.end()) {
-        remove_row(found->second, one.key);
-        index_.erase(found);
-      }
-      continue;
+  std::vector<alias_change> aliases;
+  change_map changes = replace_rows(aliases);
+  std::size_t added = 0;
+  std::size_t removed = 0;
+  for (const auto& [key, row] : changes) {
+    if (index_.contains(key) == row.has_value()) continue;
+    ++(row ? added : removed);
+    if (const auto entry = row ? make_leading_entry(*row, key) : std::nullopt) {
+      const auto place = leading_.lower_bound(*entry);
+      const std::scoped_lock lock(mutex_);
+      leading_.insert(place, *entry);
     }
-    segment_slot& slot = slots_[one.row->slot];
-    slot.part.rows = one.row->row + 1;
-    ++slot.current_rows;
-    const auto [entry, is_new] = index_.try_emplace(one.key, *one.row);
-    if (!is_new) remove_row(std::exchange(entry->second, *one.row), one.key);
-    if (one.has_alias) aliases_[hash_key(*row_at(*one.row).alias)] = one.key;
   }
+  std::vector<std::uint32_t> filled_slots;
+  for (const staged_change& one : staged_) {
+    if (one.row && (filled_slots.empty() || filled_slots.back() != one.row->slot))
+      filled_slots.push_back(one.row->slot);
+  }
+  {
+    const std::scoped_lock lock(mutex_);
+    ++version_;
+    if (mark != nullptr) mark_ = std::move(*mark);
+    row_count_ = row_count_ + added - removed;
+    unmerged_.swap(changes);
+    for (const std::uint32_t slot : filled_slots) slots_[slot].part.rows = slots_[slot].appended_rows;
+    for (const alias_change& one : aliases) {
+      if (!one.is_removal) {
+        aliases_[one.alias] = one.key;
+      } else if (const auto found = aliases_.find(one.alias); found != aliases_.end() && found->second == one.key) {
+        aliases_.erase(found);
+      }
+    }
+  }
+  reserve_index(added);
+  for (const auto& [key, row] : unmerged_) merge_change(key, row);
+  MOLDAU_ASSERT(index_.size() == row_count_);
   staged_.clear();
+  const std::scoped_lock lock(mutex_);
+  unmerged_.swap(changes);
 }
 
 result<void> row_store::publish(commit_mark mark) {
@@ -173,7 +249,8 @@ result<void> row_store::compact(std::size_t rows_max) {
   const auto fixed_bytes =
       static_cast<std::int64_t>((index_.bucket_count() * (sizeof(key_hash) + sizeof(location) + 1)) +
                                 (aliases_.bucket_count() * ((2 * sizeof(key_hash)) + 1)) +
-                                (segment_rows * (sizeof(std::uint32_t) + sizeof(std::uint64_t))) + tail_.size());
+                                (segment_rows * (sizeof(std::uint32_t) + sizeof(std::uint64_t))) +
+                                (leading_.size() * leading_entry_bytes) + tail_.size() + other_bytes_);
   blocks_.charge(fixed_bytes - std::exchange(charged_bytes_, fixed_bytes));
   return {};
 }
@@ -183,10 +260,10 @@ row_snapshot row_store::take_snapshot() const {
   const std::scoped_lock lock(mutex_);
   out.parts.reserve(slots_.size());
   for (const segment_slot& slot : slots_) {
-    if (slot.current_rows > 0) out.parts.push_back(slot.part);
+    if (slot.part.rows > 0) out.parts.push_back(slot.part);
   }
   out.version = version_;
-  out.row_count = index_.size();
+  out.row_count = row_count_;
   out.mark = mark_;
   out.blocks = &blocks_;
   return out;
@@ -199,7 +276,7 @@ commit_mark row_store::mark() const {
 
 std::size_t row_store::size() const {
   const std::scoped_lock lock(mutex_);
-  return index_.size();
+  return row_count_;
 }
 
 }  // namespace moldau::serve

@@ -2,10 +2,12 @@
 
 #include <atomic>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
 #include <mutex>
 #include <optional>
+#include <set>
 #include <span>
 #include <string>
 #include <string_view>
@@ -17,18 +19,9 @@
 #include "sql/query/row_batch.hpp"
 #include "sql/serve/copy/block_store.hpp"
 #include "sql/serve/copy/column_cache.hpp"
+#include "sql/serve/copy/key_selection.hpp"
 
 namespace moldau::serve {
-
-/// 128 bits, so the index needs no key, and a change reads no row from the disk.
-struct key_hash {
-  std::uint64_t low = 0;
-  std::uint64_t high = 0;
-
-  friend auto operator<=>(const key_hash&, const key_hash&) = default;
-  friend std::size_t hash_value(const key_hash& of) { return of.low; }
-};
-[[nodiscard]] key_hash hash_key(std::string_view key);
 
 /// `sql::take_cell` without its checks, for the rows that this store has written.
 [[gnu::always_inline]] inline sql::cell_content take_stored_cell(const char*& at) {
@@ -49,6 +42,7 @@ struct stored_row {
   sql::cell_content alias;
   std::string_view cells;
 
+  [[nodiscard]] std::string_view lookup_key() const { return alias.value_or(key); }
   [[nodiscard]] static stored_row parse(std::string_view bytes) {
     const char* at = bytes.data();
     const std::string_view key = *take_stored_cell(at);
@@ -118,10 +112,13 @@ class row_snapshot {
 
 /// Rows by key, in versions. One thread stages changes and publishes them; any thread reads what is published.
 ///
-/// Rows are only appended, so a commit costs time in proportion to its changes, and a snapshot copies no row.
+/// Rows are only appended, so a commit costs time in proportion to its changes, and a snapshot copies no row. Readers
+/// don't wait for that time: a commit is prepared without the lock, and shown by swapping in a map of its changes.
 class row_store {
  public:
   static constexpr std::size_t segment_rows_max = 2048;
+  /// More would delay the writer and other readers.
+  static constexpr std::size_t leading_rows_max = 1000;
 
   explicit row_store(block_store& blocks) : blocks_(blocks) {}
   row_store(const row_store&) = delete;
@@ -131,6 +128,8 @@ class row_store {
   /// After an error, only readers may use the store. Errors: those of `block_store`.
   [[nodiscard]] result<void> stage(const stored_row& row);
   void stage_removal(std::string_view key) { staged_.push_back({hash_key(key), std::nullopt}); }
+  /// The memory that the writer keeps for each row elsewhere. The next `publish` charges it.
+  void note_other_bytes(std::size_t size_bytes) { other_bytes_ = size_bytes; }
   [[nodiscard]] std::size_t staged_count() const { return staged_.size(); }
 
   struct change {
@@ -152,15 +151,10 @@ class row_store {
     const std::optional<stored_row> row = find(hash);
     visit(row ? &*row : nullptr, mark_);
   }
-  /// The same for several keys of one commit, which it returns. It leaves out missing keys.
-  template <typename Visit>
-  commit_mark look_up_all(std::span<const key_hash> keys, const Visit& visit) const {
-    const std::scoped_lock lock(mutex_);
-    for (const key_hash& key : keys) {
-      if (const std::optional<stored_row> row = find(key)) visit(*row);
-    }
-    return mark_;
-  }
+  /// The same for several keys of one commit, which it returns. It leaves out missing keys. It visits nothing and
+  /// returns nothing if more than `leading_rows_max` rows have the first parts of the prefixes.
+  [[nodiscard]] std::optional<commit_mark> look_up_all(const key_selection& wanted,
+                                                       const std::function<void(const stored_row&)>& visit) const;
   [[nodiscard]] row_snapshot take_snapshot() const;
   [[nodiscard]] commit_mark mark() const;
   [[nodiscard]] std::size_t size() const;
@@ -176,9 +170,19 @@ class row_store {
     std::optional<location> row;
     bool has_alias = false;
   };
+  /// Nothing for a removed row.
+  using change_map = boost::unordered_flat_map<key_hash, std::optional<location>>;
+  /// The hash of a key's first part, and the key.
+  using leading_entry = std::pair<std::uint64_t, key_hash>;
+  struct alias_change {
+    key_hash alias;
+    key_hash key;
+    bool is_removal = false;
+  };
   struct segment_slot {
     /// Empty in a free slot. `rows` counts the published ones.
     row_snapshot::part part;
+    /// Only the writer uses these two.
     std::uint32_t appended_rows = 0;
     std::uint32_t current_rows = 0;
   };
@@ -187,7 +191,12 @@ class row_store {
   [[nodiscard]] stored_row row_at(location at) const { return slots_[at.slot].part.row_at(at.row); }
   [[nodiscard]] result<void> open_segment(std::size_t row_bytes);
   void apply_staged(commit_mark* mark);
-  void remove_row(location at, const key_hash& key);
+  /// Marks the rows that the staged changes replace, for the next version.
+  [[nodiscard]] change_map replace_rows(std::vector<alias_change>& aliases);
+  [[nodiscard]] std::optional<leading_entry> make_leading_entry(location at, const key_hash& key) const;
+  /// Builds a larger index without the lock, because that takes as long as thousands of lookups.
+  void reserve_index(std::size_t added);
+  void merge_change(const key_hash& key, std::optional<location> row);
   [[nodiscard]] result<void> compact(std::size_t rows_max);
 
   block_store& blocks_;
@@ -195,7 +204,13 @@ class row_store {
   mutable std::mutex mutex_;
   std::vector<segment_slot> slots_;
   boost::unordered_flat_map<key_hash, location> index_;
+  /// The last commit's changes, until the index has them all. Readers ask it first, so the writer needs no lock to
+  /// overwrite the index's locations of these keys.
+  change_map unmerged_;
   boost::unordered_flat_map<key_hash, key_hash> aliases_;
+  /// Of the keys with several parts. While a commit is applied, it also has keys without a row.
+  std::set<leading_entry> leading_;
+  std::size_t row_count_ = 0;
   std::uint64_t version_ = 0;
   commit_mark mark_;
 
@@ -206,6 +221,7 @@ class row_store {
   std::uint32_t tail_slot_ = 0;
   std::span<char> tail_;
   std::string encoded_;
+  std::size_t other_bytes_ = 0;
   std::int64_t charged_bytes_ = 0;
 };
 

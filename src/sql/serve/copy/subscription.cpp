@@ -40,7 +40,7 @@ result<shared_bytes> subscription::next(const std::shared_ptr<const table_copy>&
     if (!event) return too_slow();
     if (!*event) break;
     const auto is_wanted = [&](const key_hash& key) {
-      return keys_.empty() || std::ranges::binary_search(hashes_, key);
+      return keys_.empty() || !wanted_.prefixes.empty() || wanted_.has_key(key);
     };
     // The snapshot fails, unless the key has got another record since.
     if ((*event)->text.empty() || std::ranges::any_of((*event)->unreadable, is_wanted)) return begin_snapshot();
@@ -53,23 +53,23 @@ result<shared_bytes> subscription::next(const std::shared_ptr<const table_copy>&
 
 result<shared_bytes> subscription::attach(const std::shared_ptr<const table_copy>& current) {
   copy_.reset();
-  hashes_.clear();
+  wanted_ = {};
   if (!keys_.empty() && !current->shape.has_key)
     return fail(errc::invalid_request, "this view has no key, so subscribe to all of its rows");
   for (const std::vector<std::string>& parts : keys_) {
-    const std::size_t before = hashes_.size();
+    bool fits = false;
     // As in a lookup, bytes may also be given as they are.
     for (const bool has_base64 : {true, false}) {
       std::string key;
-      if (current->shape.append_key(key, std::vector<std::string_view>(parts.begin(), parts.end()), has_base64))
-        hashes_.push_back(hash_key(key));
+      if (!current->shape.append_key(key, std::vector<std::string_view>(parts.begin(), parts.end()), has_base64))
+        continue;
+      wanted_.add(std::move(key));
+      fits = true;
     }
-    if (hashes_.size() == before)
+    if (!fits)
       return fail(errc::invalid_request,
                   fmt::format("'{}' doesn't fit the key: {}", fmt::join(parts, "/"), current->shape.describe_key()));
   }
-  std::ranges::sort(hashes_);
-  hashes_.erase(std::ranges::unique(hashes_).begin(), hashes_.end());
   const commit_mark mark = current->rows.mark();
   if (has_later_offset(last_id_, mark.id)) return shared_bytes();
   copy_ = current;
@@ -94,11 +94,15 @@ result<shared_bytes> subscription::begin_snapshot() {
   text += R"(,"changes":[)";
   has_sent_row_ = false;
   if (!keys_.empty()) {
-    snapshot_.emplace().mark = copy_->rows.look_up_all(hashes_, [&](const stored_row& row) {
+    const std::optional<commit_mark> mark = copy_->rows.look_up_all(wanted_, [&](const stored_row& row) {
       append_change(text += std::exchange(has_sent_row_, true) ? "," : "", shape, {row});
     });
+    snapshot_ = mark ? row_snapshot() : copy_->rows.take_snapshot();
+    if (mark) snapshot_->mark = *mark;
   }
-  if (auto readable = snapshot_->mark.check_keys(hashes_); !readable) {
+  // Only the hash of an unreadable key is known, so it may have any prefix.
+  const std::span<const key_hash> checked = wanted_.prefixes.empty() ? wanted_.keys : std::span<const key_hash>();
+  if (auto readable = snapshot_->mark.check_keys(checked); !readable) {
     snapshot_.reset();
     return std::unexpected(std::move(readable).error());
   }
@@ -117,6 +121,8 @@ shared_bytes subscription::continue_snapshot(std::string text) {
   constexpr std::size_t piece_bytes_min = std::size_t{32} << 10U;
   std::vector<row_snapshot::part>& parts = snapshot_->parts;
   const auto append_row = [&](const stored_row& row) {
+    if (!keys_.empty() && !wanted_.has_prefix_of(row.lookup_key()) && !wanted_.has_key(hash_key(row.lookup_key())))
+      return;
     append_change(text += std::exchange(has_sent_row_, true) ? "," : "", copy_->shape, {row});
   };
   for (; !ordered_rows_.empty() && text.size() < piece_bytes_min; ordered_rows_.pop_back())
@@ -134,12 +140,23 @@ shared_bytes subscription::continue_snapshot(std::string text) {
 }
 
 shared_bytes subscription::select_changes(const commit_event& from) const {
-  std::string text;
-  for (const key_hash& key : hashes_) {
-    for (const commit_event::entry& one : std::ranges::equal_range(from.entries, key, {}, &commit_event::entry::key))
-      text.append(text.empty() ? commit_event_start : ",").append(as_text(from.text).substr(one.start, one.size));
+  const auto find_entries = [&](const key_hash& key) {
+    return std::ranges::equal_range(from.entries, key, {}, &commit_event::entry::key);
+  };
+  const auto text_of = [&](const commit_event::entry& one) { return as_text(from.text).substr(one.start, one.size); };
+  std::vector<commit_event::entry> chosen;
+  for (const key_hash& key : wanted_.keys) chosen.append_range(find_entries(key));
+  for (const std::string& prefix : wanted_.prefixes) {
+    for (const commit_event::entry& one : find_entries(hash_key(find_first_part(prefix)))) {
+      if (text_of(one).substr(change_start.size()).starts_with(prefix)) chosen.push_back(one);
+    }
   }
-  if (text.empty()) return {};
+  if (chosen.empty()) return {};
+  std::ranges::sort(chosen, {}, &commit_event::entry::start);
+  chosen.erase(std::ranges::unique(chosen, {}, &commit_event::entry::start).begin(), chosen.end());
+  std::string text;
+  for (const commit_event::entry& one : chosen)
+    text.append(text.empty() ? commit_event_start : ",").append(text_of(one));
   append_event_end(text, from.mark);
   return shared_bytes::copy_of(as_bytes(text));
 }

@@ -13,8 +13,8 @@ namespace moldau::serve {
 /// One subscriber's stream of server-sent events: a snapshot, and then each later commit. It does no I/O.
 class subscription {
  public:
-  /// `keys` has the parts of each wanted key, and is empty for all rows. `last_id` is that of the last event which the
-  /// subscriber has, or empty.
+  /// `keys` has the parts of each wanted key, or its leading ones, and is empty for all rows. `last_id` is that of the
+  /// last event which the subscriber has, or empty.
   subscription(std::vector<std::vector<std::string>> keys, std::string last_id)
       : keys_(std::move(keys)), last_id_(std::move(last_id)) {}
 
@@ -42,8 +42,7 @@ class subscription {
   const std::vector<std::vector<std::string>> keys_;
   std::string last_id_;
   std::shared_ptr<const table_copy> copy_;
-  /// Sorted.
-  std::vector<key_hash> hashes_;
+  key_selection wanted_;
   std::uint64_t sequence_ = 0;
   std::optional<row_snapshot> snapshot_;
   /// For a view without a key: the snapshot's unsent rows, the oldest last.

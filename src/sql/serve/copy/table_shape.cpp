@@ -10,8 +10,10 @@
 #include "core/values/json.hpp"
 #include "moldau/connect/utf8.hpp"
 #include "sql/query/column_buffer.hpp"
+#include "sql/query/source_types.hpp"
 #include "sql/records/view_header.hpp"
-#include "sql/serve/copy/row_store.hpp"
+#include "sql/serve/copy/key_selection.hpp"
+#include "sql/serve/copy/narrow_cells.hpp"
 #include "sql/views/dataflow.hpp"
 
 namespace moldau::serve {
@@ -44,6 +46,8 @@ table_shape::table_shape(std::string_view topic_id, sql::topic_layout from, std:
     if (source != field && source != key && (source != value || !layout.fields().empty())) continue;
     chosen.push_back(i);
     fields.push_back(to_field(columns.emplace_back(layout.columns[i])));
+    postgres_fields.push_back(to_postgres_field(columns.back()));
+    has_source_types |= !sql::source_type_of(columns.back()).empty();
   }
   if (is_view()) {
     const connect::schema type = records::read_view_header(layout.view_header).value().key;
@@ -57,6 +61,10 @@ table_shape::table_shape(std::string_view topic_id, sql::topic_layout from, std:
     if (key_columns.size() != key_parts.size()) key_columns.clear();
   } else if (columns.at(0).kind == sql::type_kind::structure) {
     key_parts = columns[0].children;
+    for (sql::column& part : key_parts) {
+      const auto found = std::ranges::find(columns, part.field, &sql::column::field);
+      if (found != columns.end()) sql::set_source_type(part, sql::source_type_of(*found));
+    }
   } else {
     key_parts = {columns[0]};
     key_columns = {0};
@@ -71,7 +79,8 @@ table_shape::table_shape(std::string_view topic_id, sql::topic_layout from, std:
 
 std::string table_shape::describe_key() const {
   std::string out;
-  for (const result_field& part : key_fields) {
+  for (const sql::column& column : key_parts) {
+    const result_field part = to_postgres_field(column);
     out += fmt::format("{}{} ({})", out.empty() ? "" : ", ", part.name,
                        part.kind == result_kind::bytes ? "bytes in base64" : type_name(part));
   }
@@ -79,14 +88,17 @@ std::string table_shape::describe_key() const {
 }
 
 bool table_shape::append_key(std::string& to, std::span<const std::string_view> parts, bool has_base64) const {
-  if (parts.size() != key_parts.size()) return false;
+  if (parts.empty() || parts.size() > key_parts.size()) return false;
   for (std::size_t i = 0; i < parts.size(); ++i) {
     const std::string_view text = parts[i];
     values::append_json_string(to += i == 0 ? '{' : ',', key_fields[i].name);
     to += ':';
     if (key_fields[i].kind == result_kind::text) {
       if (!connect::is_utf8(text)) return false;
-      values::append_json_string(to, text);
+      const std::string_view source_type = sql::source_type_of(key_parts[i]);
+      const auto normal = source_type.empty() ? std::nullopt : normalize_text(source_type, text);
+      if (!source_type.empty() && !normal) return false;
+      values::append_json_string(to, normal ? *normal : text);
     } else if (key_fields[i].kind == result_kind::int64) {
       std::int64_t number = 0;
       const auto [end, failure] = std::from_chars(text.data(), text.data() + text.size(), number);
@@ -100,7 +112,7 @@ bool table_shape::append_key(std::string& to, std::span<const std::string_view> 
       return false;
     }
   }
-  to += '}';
+  to += parts.size() == key_parts.size() ? '}' : ',';
   return true;
 }
 

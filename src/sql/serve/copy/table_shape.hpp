@@ -21,6 +21,7 @@ struct table_shape {
   [[nodiscard]] bool is_view() const { return !layout.view_header.empty(); }
 
   /// Appends the key whose parts have these values, given as text. Returns false if one doesn't fit its type.
+  /// With only the leading parts, the text ends with a comma, and all keys that have those begin with it.
   [[nodiscard]] bool append_key(std::string& to, std::span<const std::string_view> parts,
                                 bool has_base64 = false) const;
   /// For an error: `page (BIGINT), day (DATE)`.
@@ -31,6 +32,9 @@ struct table_shape {
   std::vector<std::size_t> chosen;
   std::vector<sql::column> columns;
   std::vector<result_field> fields;
+  /// See narrow_cells.hpp.
+  std::vector<result_field> postgres_fields;
+  bool has_source_types = false;
   /// False for a view without a key. Its copy has only its last rows, and `_offset` tells them apart.
   bool has_key = true;
   bool has_bytes_key = false;

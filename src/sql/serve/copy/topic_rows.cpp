@@ -27,7 +27,7 @@ result<void> copy_builder::add_topic_record(partition_id partition, const record
   if (cells.empty()) return fail(errc::invalid_record, "a record's key has no fields");
   key_.clear();
   append_json_row(key_, shape_.key_fields, cells);
-  if (is_loading_ && ends_.size() > 1) {
+  if (ends_.size() > 1) {
     const sql::record_place place{partition.value(), record.offset.value(), record.timestamp_ms};
     sql::record_place& last = places_.try_emplace(hash_key(key_), place).first->second;
     if (last.partition < place.partition ? !place.replaces(last)
@@ -65,7 +65,9 @@ result<void> copy_builder::add_topic_row(partition_id partition, const record_vi
     }
   }
   track_migration(key, cells);
-  if (!cells.empty()) return copy_->rows.stage({key_, std::nullopt, cells});
+  if (!cells.empty()) return stage({key_, std::nullopt, cells});
+  // Otherwise the places would grow for ever.
+  if (!is_loading_) places_.erase(key);
   copy_->rows.stage_removal(key_);
   return {};
 }

@@ -10,6 +10,7 @@
 #include "core/values/json.hpp"
 #include "sql/query/names.hpp"
 #include "sql/serve/http/event_stream.hpp"
+#include "sql/serve/http/leading_parts.hpp"
 #include "sql/serve/http/requests.hpp"
 #include "sql/serve/http/responses.hpp"
 
@@ -74,9 +75,10 @@ class http_connection {
     return true;
   }
 
-  /// Returns false if `key_parts_` don't fit the key.
+  /// Returns false unless `key_parts_` are a whole key.
   bool answer_lookup(const table_state& table) {
     const table_shape& shape = table.copy->shape;
+    if (key_parts_.size() != shape.key_parts.size()) return false;
     bool is_found = false;
     result<void> readable;
     const auto look_up = [&](bool has_base64) {
@@ -224,10 +226,10 @@ class http_connection {
         co_return fail(errc::invalid_argument, fmt::format("the parameter {}={} is unknown", name, value));
       }
     }
-    if (is_query) co_return co_await answer_query(request.body, waits);
+    if (is_query) co_return co_await run_query(read_query_body(request.body), waits);
     if (is_list) {
       const std::string query = path.size() == 1 ? "SHOW TABLES" : "FROM " + sql::quote_name(path[1]);
-      co_return co_await answer_query(query, waits);
+      co_return co_await run_query(read_query_body(query), waits);
     }
     result<table_state> table = co_await user_->open(path[1], waits, client_.watch_for_end());
     if (!table) co_return std::unexpected(table.error());
@@ -237,12 +239,26 @@ class http_connection {
       co_return co_await stream_events(parts_, *user_, client_, responses_, std::move(stream), *std::move(table));
     key_parts_.assign(path.begin() + 3, path.end());
     if (answer_lookup(*table)) co_return result<void>();
-    co_return fail(errc::invalid_argument, fmt::format("the path must end with a value for each part of the key: {}",
-                                                       table->copy->shape.describe_key()));
+    co_return co_await answer_leading_parts(path[1], *table);
   }
 
-  rt::task<result<void>> answer_query(const std::string& body, bool waits) {
-    auto request = read_query_body(body);
+  rt::task<result<void>> answer_leading_parts(const std::string& name, const table_state& table) {
+    const table_shape& shape = table.copy->shape;
+    std::string prefix;
+    if (!shape.append_key(prefix, key_parts_, /*has_base64=*/true)) {
+      co_return fail(
+          errc::invalid_argument,
+          fmt::format("the path must end with the key's parts, or its first ones: {}", shape.describe_key()));
+    }
+    if (const std::optional<query_answer> found = look_up_leading_parts(table, prefix)) {
+      user_->count_lookup();
+      co_await send_query_answer(*found, client_, responses_);
+      co_return result<void>();
+    }
+    co_return co_await run_query(make_leading_parts_query(name, shape, std::move(prefix)), false);
+  }
+
+  rt::task<result<void>> run_query(result<query_request> request, bool waits) {
     if (!request) co_return std::unexpected(request.error());
     request->waits_for_writes |= waits;
     const auto answer = co_await user_->query(*std::move(request), client_.watch_for_end());

@@ -80,10 +80,11 @@ result<query_request> read_query_body(std::string_view body) {
 }
 
 result<std::vector<std::string>> read_key_parameter(const std::string& text, std::size_t part_count) {
-  if (part_count == 1) return std::vector{text};
+  if (part_count == 1 || !text.starts_with('[')) return std::vector{text};
   const auto json = values::parse_json(text, values::json_fractions::decimal);
-  if (!json || json->items().size() != part_count || std::ranges::any_of(json->items(), &connect::value::is_null))
-    return fail(errc::invalid_argument, fmt::format("each key must be a JSON array of {} values", part_count));
+  if (!json || json->items().empty() || json->items().size() > part_count ||
+      std::ranges::any_of(json->items(), &connect::value::is_null))
+    return fail(errc::invalid_argument, fmt::format("each key must be a JSON array of up to {} values", part_count));
   std::vector<std::string> out;
   for (const connect::value& item : json->items())
     out.push_back(item.kind() == connect::value_kind::string ? std::string(item.text()) : values::to_json(item));

@@ -23,7 +23,7 @@ namespace moldau::serve {
 /// `{"query": "...", "parameters": [...], "wait": true, "time_zone": "..."}`, or the query alone.
 [[nodiscard]] result<query_request> read_query_body(std::string_view body);
 
-/// The parts of a `key` parameter: its text for a key of one part, and otherwise a JSON array.
+/// The parts of a `key` parameter: the first one's text, or for a key of several parts also a JSON array.
 [[nodiscard]] result<std::vector<std::string>> read_key_parameter(const std::string& text, std::size_t part_count);
 
 /// Remembers the headers of a GET without a body. A client repeats them with each lookup, which then needs neither a

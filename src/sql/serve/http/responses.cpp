@@ -119,7 +119,7 @@ rt::task<void> send_query_answer(const query_answer& from, channel& client, resp
   body += R"(,"rows":[)";
   for (std::size_t i = 0; i < from.result.rows.size(); ++i) {
     append_json_row(body += i > 0 ? "," : "", fields, from.result.rows.row(i));
-    if (body.size() < part_bytes) continue;
+    if (body.size() < part_bytes || responses.omits_body) continue;
     if (!std::exchange(has_parts, true)) {
       if (responses.keeps_alive) headers += "Transfer-Encoding: chunked\r\n";
       responses.add_head(200, std::nullopt, headers, response_writer::json_type);

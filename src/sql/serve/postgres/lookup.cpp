@@ -1,6 +1,7 @@
 #include "sql/serve/postgres/lookup.hpp"
 
 #include <algorithm>
+#include <charconv>
 
 namespace moldau::serve::postgres {
 namespace {
@@ -29,6 +30,7 @@ class lookup_parser {
     } while (take("and"));
     if (take("limit")) {
       if (rest_.empty() || !is_whole(rest_[0]) || rest_[0].text[0] == '0') return false;
+      std::from_chars(rest_[0].text.data(), rest_[0].text.data() + rest_[0].text.size(), to_.rows_max);
       rest_ = rest_.subspan(1);
     }
     return rest_.empty() && (qualifier_.empty() || equals_folded(qualifier_, alias));
@@ -89,10 +91,12 @@ class lookup_parser {
     if (!take("::")) return true;
     if (take("text") || take("varchar"))
       to.cast = result_kind::text;
-    else if (take("bigint") || take("integer") || take("int") || take("int8") || take("int4"))
+    else if (take("bigint") || take("integer") || take("int") || take("int8") || take("int4") || take("smallint"))
       to.cast = result_kind::int64;
     else if (take("date"))
       to.cast = result_kind::date;
+    else if (take("uuid"))
+      to.cast = result_kind::uuid;
     return to.cast != result_kind::unknown;
   }
 
@@ -106,15 +110,16 @@ class lookup_parser {
 bool lookup_plan::parse(std::span<const token> tokens) {
   outputs.clear();
   conditions.clear();
+  rows_max = SIZE_MAX;
   return lookup_parser(tokens, *this).parse();
 }
 
 bool lookup_plan::resolve(const table_shape& shape) {
   columns.clear();
   key.clear();
-  if (conditions.size() != shape.key_columns.size()) return false;
-  for (const std::size_t index : shape.key_columns) {
-    const result_field& part = shape.fields[index];
+  if (conditions.size() > shape.key_columns.size()) return false;
+  for (const std::size_t index : std::span(shape.key_columns).first(conditions.size())) {
+    const result_field& part = shape.postgres_fields[index];
     const auto found =
         std::ranges::find_if(conditions, [&](const condition& one) { return equals_folded(one.column, part.name); });
     if (found == conditions.end() || !compares_exactly(found->cast, part.kind) ||

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <span>
 #include <string_view>
 #include <vector>
@@ -10,7 +11,7 @@
 
 namespace moldau::serve::postgres {
 
-/// A query that may ask for one row by its key:
+/// A query that may ask for rows by their key, or by its leading parts:
 ///
 ///     SELECT * | column [AS name], ... FROM table [alias] WHERE column = value [AND ...] [LIMIT n]
 ///
@@ -37,15 +38,17 @@ struct lookup_plan {
 
   /// Returns false for any other statement.
   [[nodiscard]] bool parse(std::span<const token> tokens);
-  /// Fills `columns` and `key`. Returns false unless the columns exist, and the conditions are exactly the key.
+  /// Fills `columns` and `key`. Returns false unless the columns exist, and the conditions are for the key's
+  /// leading parts.
   [[nodiscard]] bool resolve(const table_shape& shape);
 
   std::string_view table;
   std::vector<output> outputs;
   std::vector<condition> conditions;
+  std::size_t rows_max = SIZE_MAX;
 
   std::vector<column> columns;
-  /// The condition for each of the key's parts.
+  /// The condition for each of those parts.
   std::vector<const condition*> key;
 };
 

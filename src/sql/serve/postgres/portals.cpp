@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "sql/serve/copy/narrow_cells.hpp"
 #include "sql/serve/postgres/parameters.hpp"
 #include "sql/serve/postgres/session.hpp"
 #include "sql/serve/postgres/types.hpp"
@@ -55,12 +56,12 @@ rt::task<outcome<void>> session::describe_statement(portal& to) {
     const result<table_state> table = co_await source_.open(std::string(of.lookup.table), false, begin_waiting());
     if (table && table->copy && of.lookup.resolve(table->copy->shape)) {
       to.copy = table->copy;
-      to.fields = to.copy->shape.fields;
+      to.fields = to.copy->shape.postgres_fields;
       to.columns = of.lookup.columns;
       for (std::size_t i = 0; i < of.lookup.key.size(); ++i) {
         const std::size_t number = of.lookup.key[i]->parameter;
         if (number > 0 && of.parameter_types.at(number - 1) == 0)
-          of.parameter_types[number - 1] = to_column_type(to.copy->shape.key_fields[i]).oid;
+          of.parameter_types[number - 1] = to_column_type(to.fields[to.copy->shape.key_columns[i]]).oid;
       }
       if (!std::ranges::contains(of.parameter_types, 0U)) co_return outcome<void>();
     }
@@ -125,14 +126,33 @@ outcome<void> session::run_command(portal& to) {
   return {};
 }
 
+bool session::find_rows(portal& to, const table_copy& in) const {
+  const auto add_row = [&](const stored_row& row) {
+    if (to.found.size() >= to.of->lookup.rows_max) return;
+    if (!in.shape.has_source_types) return to.found.add(row.cells, 1);
+    append_narrow_cells(to.found.open_row(), in.shape.postgres_fields, row.cells);
+    to.found.finish_row(1);
+  };
+  // For an unreadable row, the engine's table has the error.
+  if (key_.ends_with(',')) {
+    const std::optional<commit_mark> mark = in.rows.look_up_all({.prefixes = {key_}}, add_row);
+    return mark && !mark->unreadable;
+  }
+  bool is_readable = true;
+  in.rows.look_up(key_, [&](const stored_row* row, const commit_mark& mark) {
+    if (row != nullptr) add_row(*row);
+    is_readable = row != nullptr || mark.check_key(key_).has_value();
+  });
+  return is_readable;
+}
+
 bool session::look_up(portal& to, const table_state& table) {
   lookup_plan& plan = to.of->lookup;
   if (!table.copy || !plan.resolve(table.copy->shape)) return false;
   const table_shape& shape = table.copy->shape;
   key_parts_.clear();
   for (const lookup_plan::condition* const condition : plan.key) {
-    const result_kind part = shape.key_fields[key_parts_.size()].kind;
-
+    const result_kind part = shape.postgres_fields[shape.key_columns[key_parts_.size()]].kind;
     key_parts_.push_back(condition->constant);
     if (const std::size_t number = condition->parameter) {
       if (number > to.arguments.size() || !to.arguments[number - 1]) return false;
@@ -149,17 +169,10 @@ bool session::look_up(portal& to, const table_state& table) {
       return false;
   }
   key_.clear();
-  if (!shape.append_key(key_, key_parts_)) return false;
-  bool is_readable = true;
-  table.copy->rows.look_up(key_, [&](const stored_row* row, const commit_mark& mark) {
-    if (row != nullptr) to.found.add(row->cells, 1);
-    is_readable = row != nullptr || mark.check_key(key_).has_value();
-  });
-  // The engine's table has the error.
-  if (!is_readable) return false;
+  if (!shape.append_key(key_, key_parts_) || !find_rows(to, *table.copy)) return false;
   source_.count_lookup();
   to.copy = table.copy;
-  to.fields = shape.fields;
+  to.fields = shape.postgres_fields;
   to.columns = plan.columns;
   if (table.warning) append_report(out_, "WARNING", {"01000", *table.warning});
   return true;

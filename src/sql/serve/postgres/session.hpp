@@ -62,7 +62,7 @@ class session {
     std::vector<bool> binary_columns;
 
     bool has_run = false;
-    /// The result of a query or of `SHOW`, or else the copy and the row of a lookup.
+    /// The result of a query or of `SHOW`, or else the copy and the rows of a lookup.
     std::shared_ptr<const query_answer> answer;
     std::shared_ptr<const table_copy> copy;
     sql::row_batch found;
@@ -103,6 +103,8 @@ class session {
   [[nodiscard]] outcome<void> run_command(portal& to);
   /// Returns false if the statement needs the engine.
   [[nodiscard]] bool look_up(portal& to, const table_state& table);
+  /// The part of `look_up` that finds the rows of `key_`.
+  [[nodiscard]] bool find_rows(portal& to, const table_copy& in) const;
   rt::task<outcome<void>> ask_engine(portal& to, bool only_describes);
   [[nodiscard]] outcome<void> check_columns(const portal& of) const;
   void append_description(const portal& of);

@@ -31,7 +31,7 @@ class query_runner::user_engine {
     if (typed_ == nullptr) return fail(errc::invalid_config, "the SQL engine is of another release than the program");
     // One more share is for the idle engines.
     typed_->limit_allocations(with.query_memory_bytes, (queries_max + 1) * with.query_memory_bytes);
-    return {};
+    return is_postgres ? typed_->use_postgres_types() : result<void>();
   }
 
   result<query_answer> run(const query_request& request, std::size_t result_bytes_max, const std::stop_token& stop) {

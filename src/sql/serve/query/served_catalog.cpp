@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "sql/serve/copy/narrow_cells.hpp"
 #include "sql/serve/earlier_writes.hpp"
 #include "sql/serve/follower.hpp"
 #include "sql/serve/postgres/types.hpp"
@@ -149,7 +150,7 @@ result<std::shared_ptr<const sql::table>> served_catalog::open_columns() {
     if (!columns) warnings_.push_back("the columns of '" + name + "' are unknown: " + columns.error().message);
     std::int64_t number = 0;
     for (const sql::column& one : columns.value_or(std::vector<sql::column>())) {
-      const postgres::column_type type = postgres::to_column_type(to_field(one));
+      const postgres::column_type type = postgres::to_column_type(to_postgres_field(one));
       MOLDAU_TRY(rows.add({id, ++number, type.oid, type.modifier}, one.name));
     }
   }

@@ -168,6 +168,19 @@ class translator {
     }
   }
 
+  /// Null unless such an operator begins at the current token. Each of its characters is a token.
+  [[nodiscard]] const sql::operator_name* find_jsonb_operator() const {
+    if (near(0).kind != token_kind::symbol || near(-1).is("<")) return nullptr;
+    for (const sql::operator_name& one : sql::jsonb_operator_names) {
+      std::ptrdiff_t size = 0;
+      while (size < std::ssize(one.in_postgres) &&
+             near(size).is(one.in_postgres.substr(static_cast<std::size_t>(size), 1)))
+        ++size;
+      if (size == std::ssize(one.in_postgres) && !near(size).is(">")) return &one;
+    }
+    return nullptr;
+  }
+
   void translate_postgres() {
     const token one = near(0);
     const std::string name = one.is_name() ? one.content() : "";
@@ -179,6 +192,8 @@ class translator {
       std::erase(table, '"');
       out_.needs_catalog = out_.reads_catalog = true;
       replace(3 + schema, fmt::format("moldau_relation_id({})", sql::quote_text(table)));
+    } else if (const sql::operator_name* const of_jsonb = find_jsonb_operator()) {
+      replace(of_jsonb->in_postgres.size(), fmt::format(" {} ", of_jsonb->in_engine));
     } else if (one.is("operator") && near(1).is("(") && schema > 0) {
       std::ptrdiff_t end = 4;
       std::string symbols;

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "sql/query/inference.hpp"
+#include "sql/query/source_types.hpp"
 #include "sql/records/view_header.hpp"
 #include "sql/serve/copy/copy_builder.hpp"
 #include "sql/serve/data_source.hpp"
@@ -21,8 +22,12 @@ inline constexpr std::string_view header =
 inline table_shape make_shape(std::string_view of = header) {
   sql::topic_layout layout{.keys = {.is_key = true}, .view_header = std::string(of)};
   sql::type_inference row;
-  row.add_schema(records::read_view_header(of).value().value);
-  for (sql::column& field : row.to_column().children) layout.add(sql::column_source::field, std::move(field));
+  const connect::schema type = records::read_view_header(of).value().value;
+  row.add_schema(type);
+  for (sql::column& field : row.to_column().children) {
+    sql::set_source_type(field, sql::read_source_type(type.field_type(layout.columns.size())));
+    layout.add(sql::column_source::field, std::move(field));
+  }
   return {"topic", std::move(layout)};
 }
 

@@ -5,6 +5,7 @@
 
 #include "sql/query/enum_labels.hpp"
 #include "sql/query/partition_reader.hpp"
+#include "sql/query/source_types.hpp"
 #include "sql/query/view_table.hpp"
 #include "sql/records/view_header.hpp"
 #include "sql/views/durable/committer.hpp"
@@ -23,8 +24,10 @@ std::string make_view_header(const std::string& name, const plan& of, std::span<
   records::view_types types{.name = name, .value = connect::schema::structure()};
   for (std::size_t i = 0; i < outputs.size(); ++i) {
     const std::string& type = of.columns.at(i).type;
-    types.value =
-        types.value.field(outputs[i].name, sql::is_enum_type(type) ? sql::make_enum_schema(type) : outputs[i].schema);
+    connect::schema field = sql::is_enum_type(type) ? sql::make_enum_schema(type) : outputs[i].schema;
+    if (const std::string_view source_type = sql::read_source_comment(type); !source_type.empty())
+      field = field.parameter(values::postgres_type_parameter, source_type);
+    types.value = types.value.field(outputs[i].name, field);
   }
   if (of.key != key_kind::none) types.key = connect::schema::structure();
   for (const std::size_t index : of.key_columns)

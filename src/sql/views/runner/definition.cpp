@@ -6,6 +6,7 @@
 #include <cctype>
 
 #include "sql/query/enum_labels.hpp"
+#include "sql/query/source_types.hpp"
 #include "sql/query/topic_catalog.hpp"
 #include "sql/query/topic_table.hpp"
 #include "sql/query/view_table.hpp"
@@ -87,7 +88,8 @@ std::string describe_key(const plan& of) {
   std::vector<std::string> parts;
   for (const std::size_t index : of.key_columns) {
     const auto& [name, type] = of.columns[index];
-    parts.push_back(name + " " + (sql::is_enum_type(type) ? "VARCHAR" : type));
+    parts.push_back(
+        fmt::format("{} {}", name, sql::is_enum_type(type) ? "VARCHAR" : sql::without_source_comment(type)));
   }
   return fmt::format("({})", fmt::join(parts, ", "));
 }

@@ -11,6 +11,7 @@
 #include "core/values/logical_types.hpp"
 #include "sql/query/enum_labels.hpp"
 #include "sql/query/inference.hpp"
+#include "sql/query/source_types.hpp"
 #include "sql/records/schema_history.hpp"
 
 // The structured bindings stop compiling when a struct gets a member, which must then be stored too.
@@ -81,6 +82,7 @@ json write_column(const sql::column& from) {
               {"other_fields", history.other_fields},
               {"presence", std::to_underlying(history.presence)}};
   if (const std::string_view type = sql::enum_type_of(from); !type.empty()) out["enum"] = type;
+  if (const std::string_view type = sql::source_type_of(from); !type.empty()) out["source_type"] = type;
   for (const sql::column& child : children) out["children"].push_back(write_column(child));
   return out;
 }
@@ -100,6 +102,7 @@ sql::column read_column(const json& from) {
   for (const json& child : from.at("children")) out.children.push_back(read_column(child));
   out.default_value = read_default(from.at("default"), out.kind);
   sql::set_enum_type(out, from.value("enum", ""));
+  sql::set_source_type(out, from.value("source_type", ""));
   return out;
 }
 

@@ -4,6 +4,7 @@
 
 #include "sql/query/enum_labels.hpp"
 #include "sql/query/inference.hpp"
+#include "sql/query/source_types.hpp"
 
 namespace moldau::views {
 namespace {
@@ -55,6 +56,7 @@ sql::column widen_column(const sql::column& before, const sql::column& sampled) 
   const std::string_view now = sql::enum_type_of(sampled);
   // A state that was computed from plain text goes on with plain text.
   sql::set_enum_type(out, known.empty() || now.empty() ? "" : sql::merge_enum_types(now, known));
+  if (sql::source_type_of(before) != sql::source_type_of(sampled)) sql::set_source_type(out, "");
   return out;
 }
 
