@@ -9,7 +9,9 @@
 #include "core/base/assert.hpp"
 #include "core/values/json.hpp"
 #include "core/values/logical_types.hpp"
+#include "core/values/placeholder.hpp"
 #include "sql/query/enum_labels.hpp"
+#include "sql/query/latest_offsets.hpp"
 
 namespace moldau::sql {
 namespace {
@@ -69,17 +71,33 @@ bool is_resolved(records::form form, const records::reader_options& options) {
 }
 
 /// PostgreSQL doesn't log a large value that an update leaves unchanged, so the event has a placeholder.
-result<void> check_available(const records::cell& from, const column& wanted) {
-  std::string_view text = from.kind == records::cell_kind::text ? from.text : "";
-  if (from.kind == records::cell_kind::value)
-    text = as_text((from.value.items().size() == 1 ? from.value.items()[0] : from.value).bytes());
-  if (text != "__debezium_unavailable_value") return {};
-  return fail(
-      errc::invalid_record,
-      fmt::format(
-          "the row's last update lacks the large value of {}; leave that column out, or set REPLICA IDENTITY FULL on "
-          "the source's table and take a new snapshot",
-          quote_name(wanted.name)));
+bool is_placeholder(const records::cell& from) {
+  static const values::value_placeholder placeholder(values::default_placeholder);
+  if (from.kind == records::cell_kind::value) return placeholder.matches(from.value);
+  const bool is_text = from.kind == records::cell_kind::text;
+  // The placeholder's longest form is a list of its bytes' numbers.
+  constexpr std::size_t size_max = 160;
+  if ((!is_text && from.kind != records::cell_kind::json) || from.text.size() < values::default_placeholder.size() ||
+      from.text.size() > size_max || !may_have_placeholder(from.text)) {
+    return false;
+  }
+  return placeholder.matches(
+      is_text ? connect::value(from.text)
+              : values::parse_json(from.text, values::json_fractions::decimal).value_or(connect::value()));
+}
+
+std::unexpected<error> refuse_placeholder(const column& wanted) {
+  return fail(errc::invalid_record,
+              fmt::format("{} of {}, and the topic no longer has the record with that value; leave that column out, or "
+                          "set REPLICA IDENTITY FULL on the source's table and take a new snapshot",
+                          missing_large_value_text, quote_name(wanted.name)));
+}
+
+/// Missing if no earlier record had a value. The cell is valid as long as `from`.
+records::cell find_earlier_cell(const earlier_values* from, std::size_t place) {
+  if (from == nullptr || place >= from->fields.size()) return {};
+  const earlier_values::field& kept = from->fields[place];
+  return {.kind = kept.kind, .type = kept.type ? &kept.type : nullptr, .value = kept.value, .text = kept.text};
 }
 
 /// Whether the value is a label that its enum has got since the sample.
@@ -142,11 +160,11 @@ std::unexpected<error> row_decoder::refuse_misfit(const std::string& what) {
   return fail(errc::invalid_record, fmt::format("{}; {}", what, sample_remedy));
 }
 
-result<void> row_decoder::append(partition_id partition, const record_view& record) {
+result<void> row_decoder::append(partition_id partition, const record_view& record, const earlier_values* earlier) {
   const std::size_t rows = size();
   lost_column_ = nullptr;
   unchanged_columns_.clear();
-  auto done = append_row(partition, record);
+  auto done = append_row(partition, record, earlier);
   if (!done) truncate(rows);
   return done;
 }
@@ -185,7 +203,45 @@ const records::cell& row_decoder::find_renamed_cell(std::size_t buffer, const re
   return own;
 }
 
-result<void> row_decoder::append_row(partition_id partition, const record_view& record) {
+result<void> row_decoder::remember(const record_view& record, earlier_values& to) {
+  using enum records::cell_kind;
+  const auto row = read_fields(record);
+  if (!row && row.error().code != errc::invalid_record) return std::unexpected(row.error());
+  if (!row || row->operation == values::row_operation::remove || row->cells.empty()) {
+    to = {};
+    return {};
+  }
+  to.fields.resize(buffers_.size());
+  const auto find_cell = [&](const std::string& name) -> const records::cell& {
+    return row->cells[static_cast<std::size_t>(std::ranges::find(field_names_, name) - field_names_.begin())];
+  };
+  for (std::size_t i = 0; i < buffers_.size(); ++i) {
+    if (layout_.sources[options_.columns[i]] != column_source::field) continue;
+    const records::cell* cell = &find_cell(buffers_[i].type().field);
+    for (const std::string& other : buffers_[i].type().history.other_fields) {
+      if (cell->kind == missing) cell = &find_cell(other);
+    }
+    if (is_placeholder(*cell)) continue;
+    earlier_values::field& kept = to.fields[i] = {};
+    // A large value is neither null nor a number.
+    if (cell->kind != value && cell->kind != text && cell->kind != json) continue;
+    kept.kind = cell->kind;
+    if (cell->type != nullptr) kept.type = *cell->type;
+    if (cell->kind == value) {
+      kept.value = cell->value;
+    } else {
+      kept.text = cell->text;
+    }
+  }
+  to.size_bytes = 0;
+  for (const earlier_values::field& kept : to.fields) {
+    const bool is_nested = !kept.value.items().empty();
+    to.size_bytes += kept.text.size() + (is_nested ? record.value->size() : kept.value.bytes().size());
+  }
+  return {};
+}
+
+result<void> row_decoder::append_row(partition_id partition, const record_view& record, const earlier_values* earlier) {
   MOLDAU_TRY_ASSIGN(const records::row_view row, read_fields(record));
   const bool is_removal =
       row.operation == values::row_operation::remove || row.operation == values::row_operation::truncate;
@@ -205,10 +261,8 @@ result<void> row_decoder::append_row(partition_id partition, const record_view& 
       const records::cell& own = *next_cell++;
       const records::cell& cell = own.kind == records::cell_kind::missing ? find_renamed_cell(i, row, own) : own;
       if (options_.is_current_table) {
-        if (auto available = check_available(cell, to.type()); !available) {
-          if (!options_.notes_unchanged) return available;
-          unchanged_columns_.push_back(i);
-          to.append_null();
+        if (is_placeholder(cell)) {
+          MOLDAU_TRY(append_unchanged(i, earlier));
           continue;
         }
         if (to.type().may_be_backfilled && cell.kind == records::cell_kind::missing)
@@ -238,6 +292,19 @@ result<void> row_decoder::append_row(partition_id partition, const record_view& 
       if (!fits) return refuse_misfit(describe_misfit("the record", to.type()));
     }
   }
+  return {};
+}
+
+result<void> row_decoder::append_unchanged(std::size_t buffer, const earlier_values* earlier) {
+  column_buffer& to = buffers_[buffer];
+  if (options_.notes_unchanged) {
+    unchanged_columns_.push_back(buffer);
+    to.append_null();
+    return {};
+  }
+  const records::cell cell = find_earlier_cell(earlier, buffer);
+  if (cell.kind == records::cell_kind::missing) return refuse_placeholder(to.type());
+  if (!to.append(cell)) return refuse_misfit(describe_misfit(describe_cell(cell), to.type()));
   return {};
 }
 

@@ -21,11 +21,29 @@ struct row_options {
   std::vector<std::size_t> columns = {};
   /// Refuse a record with a field that has no column, because `SELECT *` would lose it.
   bool needs_all_fields = false;
-  /// Leave out the records that delete their row, and refuse updates that lack a chosen value.
+  /// Leave out the records that delete their row, and refuse updates that lack a value which is unknown.
   bool is_current_table = false;
   /// Instead of refusing such an update, give it null there, and list the column in `unchanged_columns`.
   bool notes_unchanged = false;
 };
+
+/// The values that a captured row's earlier records had. PostgreSQL leaves an unchanged large value out of an update.
+struct earlier_values {
+  /// A copy of a `records::cell`.
+  struct field {
+    records::cell_kind kind = records::cell_kind::missing;
+    connect::schema type = {};
+    connect::value value = {};
+    std::string text = {};
+  };
+  /// By the places of the chosen columns.
+  std::vector<field> fields = {};
+  /// An estimate.
+  std::size_t size_bytes = 0;
+};
+
+/// The message for an update whose large value is unknown begins with this.
+inline constexpr std::string_view missing_large_value_text = "the row's last update lacks the large value";
 
 /// Turns records into a batch of rows, and decodes only the chosen columns. It does no I/O but for the registry's.
 class row_decoder {
@@ -34,7 +52,10 @@ class row_decoder {
   row_decoder(const topic_layout& layout, row_options options);
 
   /// Errors: `invalid_record` with the cause and its remedy, and the registry's. The batch is then unchanged.
-  [[nodiscard]] result<void> append(partition_id partition, const record_view& record);
+  [[nodiscard]] result<void> append(partition_id partition, const record_view& record,
+                                    const earlier_values* earlier = nullptr);
+  /// Takes the values that a later update of the record's row may leave out. Errors: the registry's.
+  [[nodiscard]] result<void> remember(const record_view& record, earlier_values& to);
   void clear() { truncate(0); }
 
   [[nodiscard]] std::size_t size() const { return buffers_.front().size(); }
@@ -57,7 +78,9 @@ class row_decoder {
  private:
   [[nodiscard]] const records::cell& find_renamed_cell(std::size_t buffer, const records::row_view& row,
                                                        const records::cell& own);
-  [[nodiscard]] result<void> append_row(partition_id partition, const record_view& record);
+  [[nodiscard]] result<void> append_row(partition_id partition, const record_view& record,
+                                        const earlier_values* earlier);
+  [[nodiscard]] result<void> append_unchanged(std::size_t buffer, const earlier_values* earlier);
   [[nodiscard]] result<records::row_view> read_fields(const record_view& record);
   [[nodiscard]] result<void> check_all_fields(const record_view& record);
   [[nodiscard]] result<bool> append_part(column_source source, const record_view& record, column_buffer& to);

@@ -4,6 +4,7 @@
 
 #include <fmt/ranges.h>
 #include <atomic>
+#include <map>
 #include <set>
 
 #include "sql/query/partition_reader.hpp"
@@ -13,6 +14,8 @@ namespace {
 
 /// Limits the memory of a batch of large records.
 constexpr std::size_t batch_bytes_max = std::size_t{4} << 20U;
+/// For the values that wait for a later update of their row.
+constexpr std::size_t earlier_bytes_max = std::size_t{1} << 30U;
 
 struct topic_scan final : table_scan, std::enable_shared_from_this<topic_scan> {
   std::size_t readers_max() const override { return parts.size(); }
@@ -23,6 +26,7 @@ struct topic_scan final : table_scan, std::enable_shared_from_this<topic_scan> {
   row_options rows;
   std::vector<scan_part> parts;
   std::atomic<std::size_t> next_part = 0;
+  std::atomic<std::size_t> earlier_bytes = 0;
 };
 
 class topic_batch_reader final : public batch_reader {
@@ -39,13 +43,22 @@ class topic_batch_reader final : public batch_reader {
       if (record == nullptr) {
         MOLDAU_TRY(finish_part());
       } else if (take_offset(record->offset)) {
+        // Without that record, the row could get an outdated value.
+        if (!earlier_.empty() && earlier_.front().first < record->offset) return refuse_removed(earlier_.front().first);
         if (!record->value) scan_->context->note_tombstone();
         bytes += record->value.value_or(bytes_view()).size();
-        const auto appended = rows_.append(part_->range.partition.partition, *record);
+        const auto earlier = earlier_values_.extract(record->offset);
+        const std::size_t earlier_bytes = earlier ? earlier.mapped().size_bytes : 0;
+        bytes += earlier_bytes;
+        scan_->earlier_bytes -= earlier_bytes;
+        const auto appended =
+            rows_.append(part_->range.partition.partition, *record, earlier ? &earlier.mapped() : nullptr);
         if (!appended) {
           if (rows_.has_misfit()) scan_->context->note_misfit();
           MOLDAU_TRY(scan_->context->skip_record(part_->range.partition, record->offset, appended.error()));
         }
+      } else if (!earlier_.empty()) {
+        MOLDAU_TRY(remember(*record));
       }
     }
     if (part_ != nullptr) warn_of_migrations(part_->range.partition.topic);
@@ -93,6 +106,7 @@ class topic_batch_reader final : public batch_reader {
     if (index >= scan_->parts.size()) return false;
     part_ = &scan_->parts[index];
     wanted_ = part_->offsets;
+    earlier_ = part_->earlier;
     records_.emplace(*scan_->context, part_->range);
     return true;
   }
@@ -103,18 +117,40 @@ class topic_batch_reader final : public batch_reader {
     return true;
   }
 
+  /// Keeps the record's values if a later update of its row lacks one.
+  result<void> remember(const record_view& record) {
+    if (record.offset < earlier_.front().first) return {};
+    if (record.offset > earlier_.front().first) return refuse_removed(earlier_.front().first);
+    earlier_values& kept = earlier_values_[earlier_.front().second];
+    earlier_ = earlier_.subspan(1);
+    scan_->earlier_bytes -= kept.size_bytes;
+    MOLDAU_TRY(rows_.remember(record, kept));
+    if ((scan_->earlier_bytes += kept.size_bytes) <= earlier_bytes_max) return {};
+    return fail(
+        errc::invalid_request,
+        fmt::format("updates in '{}' lack over 1 GiB of large values; leave those columns out, query a "
+                    "materialized view of the table, or set REPLICA IDENTITY FULL on it and take a new snapshot",
+                    part_->range.partition.topic));
+  }
+
   result<void> finish_part() {
     records_.reset();
-    if (wanted_.empty()) return {};
+    return wanted_.empty() ? result<void>() : refuse_removed(wanted_.front());
+  }
+
+  std::unexpected<error> refuse_removed(offset at) const {
     return fail(errc::offset_out_of_range,
                 fmt::format("compaction or retention removed offset {} of {} during the query; run it again",
-                            wanted_.front().value(), describe_partition(part_->range.partition)));
+                            at.value(), describe_partition(part_->range.partition)));
   }
 
   std::shared_ptr<topic_scan> scan_;
   row_decoder rows_;
   const scan_part* part_ = nullptr;
   std::span<const offset> wanted_;
+  std::span<const std::pair<offset, offset>> earlier_;
+  /// By the offset of the wanted record.
+  std::map<offset, earlier_values> earlier_values_;
   std::optional<partition_reader> records_;
 };
 

@@ -20,22 +20,12 @@ std::uint64_t topic_table::estimate_rows() const {
 
 result<std::shared_ptr<table_scan>> topic_table::scan(std::vector<std::size_t> chosen, const row_filter& filter) const {
   const bool is_latest = topic_.request.view == table_view::latest;
-  MOLDAU_TRY_ASSIGN(auto parts, is_latest ? plan_latest() : plan_ranges(filter));
+  MOLDAU_TRY_ASSIGN(auto parts, is_latest ? find_latest_offsets(*topic_.context, *topic_.layout, topic_.ranges)
+                                          : plan_ranges(filter));
   return make_topic_scan(
       topic_.context, topic_.layout,
       {.columns = std::move(chosen), .needs_all_fields = topic_.needs_all_fields, .is_current_table = is_latest},
       std::move(parts));
-}
-
-result<std::vector<scan_part>> topic_table::plan_latest() const {
-  MOLDAU_TRY_ASSIGN(auto offsets, find_latest_offsets(*topic_.context, *topic_.layout, topic_.ranges));
-  std::vector<scan_part> parts;
-  for (std::size_t i = 0; i < offsets.size(); ++i) {
-    if (offsets[i].empty()) continue;
-    const offset_range range{topic_.ranges[i].partition, offsets[i].front(), offsets[i].back() + 1};
-    parts.push_back({range, std::move(offsets[i])});
-  }
-  return parts;
 }
 
 result<std::vector<scan_part>> topic_table::plan_ranges(const row_filter& filter) const {
@@ -55,7 +45,7 @@ result<std::vector<scan_part>> topic_table::plan_ranges(const row_filter& filter
   if (times_ms.empty()) return parts;
   MOLDAU_TRY_ASSIGN(const auto firsts,
                     topic_.context->ask([&](client::consumer& one) { return one.offsets_for_times(times_ms); }));
-  for (auto& [range, offsets] : parts) {
+  for (auto& [range, offsets, earlier] : parts) {
     if (!times_ms.contains(range.partition)) continue;
     const auto first = firsts.find(range.partition);
     range.begin = first == firsts.end() ? range.end : std::max(range.begin, first->second);

@@ -28,7 +28,6 @@ class topic_table final : public table {
   [[nodiscard]] const definition& source() const { return topic_; }
 
  private:
-  [[nodiscard]] result<std::vector<scan_part>> plan_latest() const;
   [[nodiscard]] result<std::vector<scan_part>> plan_ranges(const row_filter& filter) const;
 
   definition topic_;

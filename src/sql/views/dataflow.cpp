@@ -1,5 +1,7 @@
 #include "sql/views/dataflow.hpp"
 
+#include <malloc.h>
+
 #include <map>
 
 #include "sql/query/names.hpp"
@@ -86,6 +88,14 @@ struct dataflow::parts {
   std::vector<std::unique_ptr<row_operator>> operators = {};
   std::optional<publisher> output = {};
 
+  void open_engine() {
+    engine =
+        value_or_throw(sql::open_engine({.lock = sql::engine_lock{.memory_bytes = limits.engine_memory_bytes},
+                                         .startup = {"SET GLOBAL TimeZone = " + sql::quote_text(planned.time_zone)}}));
+    for (std::size_t i = 0; i < nodes.size(); ++i) operators.push_back(make_operator({planned, nodes, i, *engine}));
+    output.emplace(operator_setup{planned, nodes, nodes.size() - 1, *engine});
+  }
+
   std::vector<result_change> run_operators(const step_context& context) {
     std::vector<row_batch> changes(nodes.size());
     std::vector<const row_batch*> inputs;
@@ -155,17 +165,17 @@ dataflow::~dataflow() = default;
 result<dataflow> dataflow::open(const plan& planned, state& stored, const dataflow_limits& limits) {
   return catch_errors(errc::malformed, "the view's stored plan is damaged", [&] {
     auto made = std::make_unique<parts>(parts{planned, stored, limits, read_nodes(planned.operators)});
-    made->engine =
-        value_or_throw(sql::open_engine({.lock = sql::engine_lock{.memory_bytes = limits.engine_memory_bytes},
-                                         .startup = {"SET GLOBAL TimeZone = " + sql::quote_text(planned.time_zone)}}));
-    for (std::size_t i = 0; i < made->nodes.size(); ++i)
-      made->operators.push_back(make_operator({made->planned, made->nodes, i, *made->engine}));
-    made->output.emplace(operator_setup{made->planned, made->nodes, made->nodes.size() - 1, *made->engine});
+    made->open_engine();
     return dataflow(std::move(made));
   });
 }
 
 result<std::vector<result_change>> dataflow::step(std::span<const input_record> records, std::int64_t clock_us) {
+  if (!parts_->output) {
+    const auto opened =
+        catch_errors(errc::malformed, "the view's stored plan is damaged", [&] { parts_->open_engine(); });
+    if (!opened) return fail(errc::invalid_request, "the SQL engine can't be opened again: " + opened.error().message);
+  }
   return catch_errors(errc::corrupt_message, "the view's state is damaged", [&] {
     undoable_state stored(parts_->stored);
     const step_context context{stored, parts_->limits, records, clock_us, !stored.get(started_key)};
@@ -194,6 +204,14 @@ result<void> dataflow::import_state(const plan& earlier, state& earlier_state, c
                           write_or_throw);
     }
   });
+}
+
+void dataflow::close_engine() {
+  if (!parts_->engine) return;
+  parts_->output.reset();
+  parts_->operators.clear();
+  parts_->engine.reset();
+  ::malloc_trim(0);
 }
 
 std::span<const sql::result_column> dataflow::outputs() const {

@@ -89,7 +89,10 @@ class dataflow {
                                           std::int64_t clock_us,
                                           const std::function<result<void>(std::vector<result_change>)>& write);
 
-  /// The result's columns, with the nearest of Connect's types.
+  /// Closes the SQL engine, which takes megabytes even without rows. The next step opens it again.
+  void close_engine();
+
+  /// The result's columns, with the nearest of Connect's types. They are valid until `close_engine`.
   [[nodiscard]] std::span<const sql::result_column> outputs() const;
 
  private:

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <stop_token>
 #include <string>
@@ -69,6 +70,8 @@ struct progress {
   offset rows_begin{0};
   /// The next offset of each partition.
   positions read = {};
+  /// For each topic: the number of its records that the view has read. A topic is missing if that is unknown.
+  std::map<std::string, std::int64_t> record_counts = {};
   /// The value of `now()`.
   std::int64_t clock_us = 0;
   /// The view has read all records that its own inputs had at this time.

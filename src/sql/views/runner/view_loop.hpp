@@ -38,6 +38,8 @@ class destination {
   [[nodiscard]] virtual result<void> commit(const progress& reached) = 0;
   /// The last commit has the query's result at this cut. An idle view gets a newer cut at least every second.
   virtual void announce(const cut&) {}
+  /// The view has waited long for this cause, which is a sentence. It is empty once the wait has ended.
+  virtual void note_wait(const std::string&) {}
   /// Whether uncommitted data takes so much memory that the commit can't wait.
   [[nodiscard]] virtual bool is_full() const { return false; }
   /// Called at least every second while the loop works or is idle.
