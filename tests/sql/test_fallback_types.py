@@ -376,7 +376,11 @@ class FallbackTypes(SqlTest):
         events = [("new,it's paid,done", "it's paid"), ("new,settled,done", "done"), ("new,settled,done", "new")]
         for connector in ("postgresql", "mysql"):
             self.send(connector, [event(connector, *one) for one in events])
-        self.send("comma_labels", [event("postgresql", "z,b,a", status) for status in ("z,b", "a")])
+        self.send("comma_labels", [event("postgresql", "z,y,b, c,a", status) for status in ("a", "b, c", "z,y")])
+        flat = {"type": "struct", "fields": json.loads(event("postgresql", *events[0]))["schema"]["fields"][0]["fields"]}
+        self.send("flattened", [{"value": json.dumps({"schema": flat, "payload": {"status": status}}),
+                                 "headers": {"__debezium.context.connectorName": "postgresql"}}
+                                for status in ("new", "done")])
         for query, expected in [
             ("SELECT list(status ORDER BY status) FROM {}", ["new", "it's paid", "done"]),
             ("SELECT [min(status), max(status), max(least(status, 'settled'))] FROM {}", ["new", "done", "settled"]),
@@ -386,7 +390,8 @@ class FallbackTypes(SqlTest):
             ("SELECT max(coalesce(status, 'none')) FROM {}", "new"),
             ("SELECT max(status::VARCHAR) FROM {}", "new"),
             ("SELECT max(status) FROM topic('mysql')", "new"),
-            ("SELECT count(status) FROM topic('comma_labels')", 2),
+            ("SELECT list(status ORDER BY status) FROM topic('comma_labels')", ["z,y", "b, c", "a"]),
+            ("SELECT max(status) FROM topic('flattened')", "done"),
         ]:
             with self.subTest(query):
                 self.assertEqual(self.rows(query.format("topic('postgresql')")), [(expected,)])

@@ -76,12 +76,19 @@ struct seen_forms {
 /// The enums among the fields of the sampled rows.
 class enum_census {
  public:
+  /// An event that a transform has flattened names its database only in a header.
+  void note_headers(std::span<const header_view> headers) {
+    has_postgres_header_ = std::ranges::any_of(headers, [](const header_view& one) {
+      return one.key == "__debezium.context.connectorName" && one.value && as_text(*one.value).contains("postgresql");
+    });
+  }
+
   /// MySQL compares its enums as text, so only PostgreSQL's count, and those that a view passes on.
   void add(const connect::value& row, bool is_from_postgres) {
     for (std::size_t i = 0; i < row.items().size(); ++i) {
       const connect::schema field = row.type().field_type(i);
       if (!field) continue;
-      const bool is_captured = is_from_postgres && field.name() == "io.debezium.data.Enum";
+      const bool is_captured = (is_from_postgres || has_postgres_header_) && field.name() == "io.debezium.data.Enum";
       const std::string_view described = is_captured ? field.parameter("allowed").value_or("") : enum_type_of(field);
       if (described.empty()) continue;
       seen_enum& seen = enums_[std::string(row.type().field_name(i))];
@@ -89,8 +96,10 @@ class enum_census {
         seen.last_described = described;
         seen.type = merge_enum_types(is_captured ? read_allowed(described) : std::string(described), seen.type);
       }
-      // The list can't express a label with a comma.
-      seen.is_complete = seen.is_complete && fits_enum(seen.type, row.items()[i].text());
+      const std::string_view label = row.items()[i].text();
+      if (is_captured && label.contains(',') && !fits_enum(seen.type, label))
+        seen.type = merge_enum_types(seen.type, read_allowed(described, label));
+      seen.is_complete = seen.is_complete && fits_enum(seen.type, label);
     }
   }
 
@@ -106,9 +115,13 @@ class enum_census {
     bool is_complete = true;
   };
 
-  static std::string read_allowed(std::string_view list) {
+  /// The list doesn't escape its commas, so only a value such as `whole` shows that some parts are one label.
+  static std::string read_allowed(std::string_view list, std::string_view whole = {}) {
     std::vector<std::string> labels;
     for (const auto part : std::views::split(list, ',')) {
+      const std::string_view rest(part.begin(), list.end());
+      if (!whole.empty() && rest.starts_with(whole) && (rest == whole || rest[whole.size()] == ','))
+        labels.emplace_back(std::exchange(whole, {}));
       if (std::string label(part.begin(), part.end()); !std::ranges::contains(labels, label))
         labels.push_back(std::move(label));
     }
@@ -116,6 +129,7 @@ class enum_census {
   }
 
   std::map<std::string, seen_enum> enums_;
+  bool has_postgres_header_ = false;
 };
 
 /// The topic's subject may have another name, or be forbidden. Returns whether the sampled records are affected.
@@ -251,6 +265,7 @@ class sampler {
   /// Ignores bad records: the scan reports those that the query needs.
   result<void> add_record(const record_view& record) {
     note_view_header(record, topic_, layout_);
+    enums_.note_headers(record.headers);
     ++sampled_records_;
     sampled_bytes_ += record.value.value_or(bytes_view()).size();
     for (const header_view& header : record.headers) {
