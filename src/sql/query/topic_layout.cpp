@@ -15,6 +15,7 @@
 #include "sql/query/inference.hpp"
 #include "sql/query/latest_rules.hpp"
 #include "sql/query/partition_reader.hpp"
+#include "sql/query/source_type_census.hpp"
 #include "sql/query/table_versions.hpp"
 #include "sql/query/view_table.hpp"
 #include "sql/records/schema_history.hpp"
@@ -76,12 +77,19 @@ struct seen_forms {
 /// The enums among the fields of the sampled rows.
 class enum_census {
  public:
+  /// An event that a transform has flattened names its database only in a header.
+  void note_headers(std::span<const header_view> headers) {
+    has_postgres_header_ = std::ranges::any_of(headers, [](const header_view& one) {
+      return one.key == "__debezium.context.connectorName" && one.value && as_text(*one.value).contains("postgresql");
+    });
+  }
+
   /// MySQL compares its enums as text, so only PostgreSQL's count, and those that a view passes on.
   void add(const connect::value& row, bool is_from_postgres) {
     for (std::size_t i = 0; i < row.items().size(); ++i) {
       const connect::schema field = row.type().field_type(i);
       if (!field) continue;
-      const bool is_captured = is_from_postgres && field.name() == "io.debezium.data.Enum";
+      const bool is_captured = (is_from_postgres || has_postgres_header_) && field.name() == "io.debezium.data.Enum";
       const std::string_view described = is_captured ? field.parameter("allowed").value_or("") : enum_type_of(field);
       if (described.empty()) continue;
       seen_enum& seen = enums_[std::string(row.type().field_name(i))];
@@ -89,8 +97,10 @@ class enum_census {
         seen.last_described = described;
         seen.type = merge_enum_types(is_captured ? read_allowed(described) : std::string(described), seen.type);
       }
-      // The list can't express a label with a comma.
-      seen.is_complete = seen.is_complete && fits_enum(seen.type, row.items()[i].text());
+      const std::string_view label = row.items()[i].text();
+      if (is_captured && label.contains(',') && !fits_enum(seen.type, label))
+        seen.type = merge_enum_types(seen.type, read_allowed(described, label));
+      seen.is_complete = seen.is_complete && fits_enum(seen.type, label);
     }
   }
 
@@ -106,9 +116,13 @@ class enum_census {
     bool is_complete = true;
   };
 
-  static std::string read_allowed(std::string_view list) {
+  /// The list doesn't escape its commas, so only a value such as `whole` shows that some parts are one label.
+  static std::string read_allowed(std::string_view list, std::string_view whole = {}) {
     std::vector<std::string> labels;
     for (const auto part : std::views::split(list, ',')) {
+      const std::string_view rest(part.begin(), list.end());
+      if (!whole.empty() && rest.starts_with(whole) && (rest == whole || rest[whole.size()] == ','))
+        labels.emplace_back(std::exchange(whole, {}));
       if (std::string label(part.begin(), part.end()); !std::ranges::contains(labels, label))
         labels.push_back(std::move(label));
     }
@@ -116,6 +130,7 @@ class enum_census {
   }
 
   std::map<std::string, seen_enum> enums_;
+  bool has_postgres_header_ = false;
 };
 
 /// The topic's subject may have another name, or be forbidden. Returns whether the sampled records are affected.
@@ -198,7 +213,9 @@ class sampler {
       // Protobuf records may hold another message than the schema's first.
       if (!schema || (sampled_records_ > 0 && !schema_names_.contains(schema.name()))) continue;
       if (has_changes_) schema = values::find_field_type(schema, "after");
-      if (schema && schema.type() == connect::schema_type::structure) rows_.add_schema(schema);
+      if (!schema || schema.type() != connect::schema_type::structure) continue;
+      rows_.add_schema(schema);
+      source_types_.add_schema(schema);
     }
   }
 
@@ -234,6 +251,7 @@ class sampler {
       versions_.find_histories(row.children);
       for (column& field : row.children) {
         enums_.describe(field);
+        source_types_.describe(field);
         layout_.add(column_source::field, std::move(field));
       }
     }
@@ -251,6 +269,7 @@ class sampler {
   /// Ignores bad records: the scan reports those that the query needs.
   result<void> add_record(const record_view& record) {
     note_view_header(record, topic_, layout_);
+    enums_.note_headers(record.headers);
     ++sampled_records_;
     sampled_bytes_ += record.value.value_or(bytes_view()).size();
     for (const header_view& header : record.headers) {
@@ -299,8 +318,9 @@ class sampler {
     if (!change || !has_fields(change->row.value)) return;
     rows_.add(change->row.schema, change->row.value);
     enums_.add(change->row.value, content["source"]["connector"].text() == "postgresql");
-    if ((has_captured_schema_ || values::is_change_event(content)) &&
-        change->operation != values::row_operation::remove)
+    if (change->operation == values::row_operation::remove) return;
+    source_types_.add(change->row.value, timestamp_ms);
+    if (has_captured_schema_ || values::is_change_event(content))
       versions_.add(content["source"], change->row.value, timestamp_ms);
   }
 
@@ -318,6 +338,7 @@ class sampler {
   type_inference scalars_;
   table_versions versions_;
   enum_census enums_;
+  source_type_census source_types_;
   std::set<std::string, std::less<>> schema_names_;
   /// For example, the registry doesn't know the id with which a value begins.
   std::string bytes_reason_;
