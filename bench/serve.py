@@ -33,6 +33,7 @@ from bench import machine
 from bench.connect import Worker
 from bench.figures import OURS, Figures, Pass, make_parser
 from bench.method import check_output, format_number
+from bench.pinned import pinned_to
 from testbed.servers.databases import PASSWORD, Postgres
 from testbed.serving import Service
 
@@ -67,6 +68,7 @@ def find_p99(values: list[float]) -> float:
 class Workloads:
     folder: Path
     broker: machine.Broker
+    worker: Worker
     service: Service
     postgres: Postgres
     rows: int
@@ -190,13 +192,38 @@ class Workloads:
             count = self.run_wrk() if (mode, who) == ("http", OURS) else self.look_up(who, mode.replace("http", "prepared"))
             return {f"serve.lookups.{mode}": count / (self.count_cpu_seconds(who) - before)}
 
-    def lookup_delay(self, who: str) -> dict[str, float]:
-        with self.changing(who):
-            rate = self.look_up(who, "prepared") // self.seconds // 2
-            self.look_up(who, "prepared", "-R", rate, "-l")
+    def log_lookups(self, who: str, *options: object) -> list[float]:
+        """Each lookup's delay in ms. With a rate, it counts from the time at which the lookup was due."""
+        self.look_up(who, "prepared", "--log", *options)
         (log,) = self.folder.glob("pgbench_log.*")
         delays = [int(line.split()[2]) / 1000 for line in log.read_text().splitlines()]
         log.unlink()
+        return delays
+
+    @contextlib.contextmanager
+    def changing_apart(self, who: str) -> Iterator[None]:
+        """The lookups and pgbench get one core, and the changes another.
+
+        Otherwise the delay is mostly the time that one of them waits for a core while the view computes a commit.
+        """
+        for_lookups, for_changes = min(os.sched_getaffinity(0)), max(os.sched_getaffinity(0))
+        worker = self.worker.process.pid
+        views = [int(pid) for file in Path(f"/proc/{worker}/task").glob("*/children") for pid in file.read_text().split()]
+        server = self.service.pid if who == OURS else self.postgres.pid
+        read_orders = functools.partial(self.postgres.run, "SELECT orders FROM totals WHERE id = 0")
+        orders = read_orders()
+        with pinned_to(for_changes, [os.getpid(), self.broker.pid, worker, *views, server]), self.changing(who):
+            machine.until("the writer has its backend", lambda: who == OURS or read_orders() != orders)
+            # Only these two threads move, and the processes that they start from now on.
+            for thread in (server, threading.get_native_id()):
+                os.sched_setaffinity(thread, {for_lookups})
+            yield
+
+    def lookup_delay(self, who: str) -> dict[str, float]:
+        with self.changing_apart(who):
+            rate = len(self.log_lookups(who)) // self.seconds // 2
+            delays = self.log_lookups(who, "--rate", rate)
+        print(f"# {who} at {rate} lookups a second: median {statistics.median(delays)} ms", flush=True)
         return {"serve.lookup_p99": find_p99(delays)}
 
     def query(self, row: str, who: str) -> dict[str, float]:
@@ -258,7 +285,7 @@ def measure(bench: Figures, rows: int) -> None:
             f"FROM generate_series(0::BIGINT, {rows - 1}) id;"
             f"CREATE TABLE totals AS {VIEW}; ALTER TABLE totals ADD PRIMARY KEY (id); VACUUM ANALYZE;"
         )
-        work = Workloads(folder, broker, service, postgres, rows, 2 if bench.options.quick else 3)
+        work = Workloads(folder, broker, worker, service, postgres, rows, 2 if bench.options.quick else 3)
         work.check_sum(POSTGRES)
         work.sums[OURS] = work.sums[POSTGRES]
         work.check_sum(OURS)

@@ -9,6 +9,9 @@ from testbed.servers.databases import PASSWORD, Postgres
 # Each column has these values for the ids 1 to 3, and null for the id 4.
 COLUMNS = {
     "flag": ("BOOLEAN", "true", "false", "true"),
+    "small": ("SMALLINT", "0", "-32768", "7"),
+    "medium": ("INTEGER", "0", "-2147483648", "7"),
+    "uid": ("UUID", *(f"{first}0eebc99-9c0b-4ef8-bb6d-6bb9bd380a11" for first in "0A7")),
     "whole": ("BIGINT", "0", "-9223372036854775807", "42"),
     "single": ("REAL", "1.5", "-1e10", "0.1"),
     "twice": ("FLOAT8", "0.1", "1e100", "-Infinity"),
@@ -46,18 +49,12 @@ def run_client(*command, **login):
     return done.stdout
 
 
-class ReferenceTest(ServeTest):
+class ComparingTest(ServeTest):
     @classmethod
     def setUpClass(cls):
         super().setUpClass()
         cls.postgres = Postgres()
         cls.addClassCleanup(cls.postgres.remove)
-        cls.postgres.run(
-            "ALTER ROLE ada SET TimeZone = 'UTC'; CREATE TABLE seeds AS SELECT generate_series(1, 4)::BIGINT AS id; "
-            f"CREATE TABLE kinds AS {QUERY};"
-        )
-        cls.produce("seeds", *({"id": number} for number in range(1, 5)))
-        cls.create_view("kinds", QUERY)
 
     def compare(self, read):
         """`read` gets the keywords of a connection. Returns its result."""
@@ -68,3 +65,15 @@ class ReferenceTest(ServeTest):
         self.assertEqual(ours, theirs)
         self.assertTrue(ours)
         return ours
+
+
+class ReferenceTest(ComparingTest):
+    @classmethod
+    def setUpClass(cls):
+        super().setUpClass()
+        cls.postgres.run(
+            "ALTER ROLE ada SET TimeZone = 'UTC'; CREATE TABLE seeds AS SELECT generate_series(1, 4)::BIGINT AS id; "
+            f"CREATE TABLE kinds AS {QUERY};"
+        )
+        cls.produce("seeds", *({"id": number} for number in range(1, 5)))
+        cls.create_view("kinds", QUERY)

@@ -134,9 +134,29 @@ class HttpTest(ServeTest):
                 + b"GET /views/daily/rows/7/2026-01-31 HTTP/1.1\r\nHost: rebound.example\r\nConnection: close\r\n\r\n"
             )
             statuses = [line.split()[1] for line in connection.makefile() if line.startswith("HTTP/1.1")]
-        self.assertEqual(statuses, ["200", "200", "404", "400", "400", "200", "403"])
+        self.assertEqual(statuses, ["200", "200", "404", "400", "200", "200", "403"])
         subscriber = self.subscribe("/views/daily/events?key=[7,%222026-01-31%22]")
         self.assertEqual(subscriber.next().data["changes"][0]["value"], {"page": 7, "day": "2026-01-31", "n": 1})
+
+    def test_the_leading_parts_of_a_key_choose_rows(self):
+        service = self.service
+        many = [{"shop": "big", "day": number % 2, "item": number} for number in range(1100)]
+        self.produce("sales", *many, *({"shop": shop, "day": 1, "item": 1} for shop in ("a", 'a",', "ab")))
+        self.create_view("sold", "SELECT shop, day, item, count(*) AS n FROM sales GROUP BY ALL")
+        queries = service.metric("query_seconds_count")
+        self.assertEqual(service.ask("/views/sold/rows/a").json["rows"], [{"shop": "a", "day": 1, "item": 1, "n": 1}])
+        for path, count in (("a%22,", 1), ("a/1", 1), ("a/2", 0), ("c", 0)):
+            self.assertEqual(len(service.ask(f"/views/sold/rows/{path}").json["rows"]), count, path)
+        self.assertEqual(service.metric("query_seconds_count"), queries)
+        self.assertEqual(len(service.ask("/views/sold/rows/big/1").json["rows"]), 550)
+
+        subscribers = [
+            self.subscribe(f"/views/sold/events?key={key}") for key in ("a", "[%22big%22,0]&key=a&key=[%22a%22]")
+        ]
+        self.assertEqual([len(one.next().data["changes"]) for one in subscribers], [1, 551])
+        self.produce("sales", *({"shop": shop, "day": 1, "item": 2} for shop in ("big", "ab", "a")))
+        for one in subscribers:
+            self.assertEqual([change["key"] for change in one.next().data["changes"]], [{"shop": "a", "day": 1, "item": 2}])
 
     def test_queries_take_values_and_are_confined(self):
         service = self.service

@@ -98,7 +98,8 @@ class PostgresTest(ReferenceTest):
             (r"\d+ seeds", "_offset|bigint"),
             (r"\dn", "public"),
             (r"\l", "moldau"),
-            ("SELECT price / 2 FROM prices", "5.25"),
+            ("SELECT price / 2, sum(price) FROM prices GROUP BY price", "5.25|10.50"),
+            ("FROM (SELECT id, flag FROM kinds) PIVOT (sum(id) FOR flag IN (true))", "4"),
             ("EXPLAIN SELECT sum(id) FROM kinds", "physical_plan"),
             ("COPY seeds (id) TO STDOUT (FORMAT csv, HEADER)", "id\n1\n"),
             ("SELECT public.id FROM (SELECT 1 AS id, {'id': 'field'} AS public FROM public.kinds, public.seeds)", "field"),
@@ -119,6 +120,17 @@ class PostgresTest(ReferenceTest):
         self.assertEqual(
             (self.service.metric("lookups_total"), self.service.metric("query_seconds_count")), (before[0] + 150, before[1])
         )
+
+    def test_the_leading_part_of_a_key_needs_no_engine(self):
+        self.create_view("pairs", "SELECT id % 2 AS odd, id, count(*) AS n FROM seeds GROUP BY ALL")
+        self.addCleanup(
+            self.ok, "sql", "--worker", f"http://{self.worker.name}", "DROP MATERIALIZED VIEW pairs DELETE TOPIC"
+        )
+        connection, before = self.connect(), self.service.metric("query_seconds_count")
+        self.assertEqual(sorted(connection.execute("SELECT id FROM pairs WHERE odd = %s", [1])), [(1,), (3,)])
+        self.assertEqual(connection.execute("SELECT odd FROM pairs WHERE odd = 0 LIMIT 1").fetchall(), [(0,)])
+        self.assertEqual(self.service.metric("query_seconds_count"), before)
+        self.assertEqual(connection.execute("SELECT odd FROM pairs WHERE id = 3").fetchall(), [(1,)])
 
     def test_psycopg(self):
         def read(**login):

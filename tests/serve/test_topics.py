@@ -81,6 +81,19 @@ class TopicTest(ServeTest):
         self.put("stock", {"a": {"n": 3}})
         self.assertEqual(self.service.rows("FROM stock", wait=True), [("a", 3)])
 
+    def test_of_a_key_in_two_partitions_the_later_timestamp_wins(self):
+        self.ok("topic", "create", "moved", "-p", 2, "-c", "cleanup.policy=compact")
+        now_ms = int(time.time() * 1000)
+        for partition, age_ms, wanted in ((1, 2000, 2000), (0, 3000, 2000), (0, 1000, 1000)):
+            record = {
+                "key": "a",
+                "value": json.dumps({"age": age_ms}),
+                "partition": partition,
+                "timestamp": now_ms - age_ms,
+            }
+            self.ok("produce", "moved", "--json", stdin=json.dumps(record))
+            self.assertEqual(self.service.ask("/views/moved/rows/a?wait").json["age"], wanted)
+
     def test_a_key_of_bytes_is_found_as_it_is_shown(self):
         self.create("counts")
         self.ok("produce", "counts", "-K", "\t", stdin='\0\0\0A\t{"n": 1}\n')

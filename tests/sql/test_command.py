@@ -249,7 +249,7 @@ class Command(SqlTest):
             ("[jsonb_exists(_value, 'doc'), jsonb_exists(_value, 'a')]", [True, False]),
             ("jsonb_build_object('n', 1, 'all', jsonb_build_array(to_jsonb('x'), 2))", {"n": 1, "all": ["x", 2]}),
             ("initcap('žOFIE o''brien-x 1st')", "Žofie O'Brien-X 1st"),
-            ("[json_agg(_offset), jsonb_agg(doc.a[1])]", [[0], [1]]),
+            ("""[json_agg(_offset), jsonb_agg(doc.a[1] ORDER BY "at") FILTER (WHERE true)]""", [[0], [1]]),
             ("""jsonb_array_elements_text('["only"]')""", "only"),
         ]:
             with self.subTest(expression):

@@ -3,6 +3,7 @@
 #include <map>
 #include <random>
 #include <set>
+#include <thread>
 
 #include "core/values/json.hpp"
 #include "sql/serve/copy/subscription.hpp"
@@ -244,6 +245,49 @@ TEST(ServedCopy, FreesReplacedRows) {
   EXPECT_EQ(blocks.memory_bytes(), 0);
 }
 
+TEST(ServedCopy, AReaderSeesWholeCommitsWhileTheyAreApplied) {
+  // Commit n has the rows n - 9 to n of each group, all with the cells "n". New groups make the index grow.
+  constexpr std::uint64_t window = 10;
+  const auto key_of = [](std::uint64_t group, std::uint64_t row) {
+    return fmt::format(R"({{"g":{},"r":{}}})", group, row);
+  };
+  block_store blocks(INT64_MAX, "");
+  row_store rows(blocks);
+  const auto commit = [&](std::uint64_t number) {
+    for (std::uint64_t group = 0; group < number; ++group) {
+      rows.stage_removal(key_of(group, number - window));
+      for (std::uint64_t row = number - window + 1; row <= number; ++row)
+        ASSERT_TRUE(rows.stage({.key = key_of(group, row), .cells = std::to_string(number)}));
+    }
+    ASSERT_TRUE(rows.publish({.sequence = number}));
+  };
+  commit(window);
+  std::atomic<bool> has_ended = false;
+  const std::jthread writer([&] {
+    for (std::uint64_t number = window + 1; number <= 200; ++number) commit(number);
+    has_ended = true;
+  });
+  for (std::uint64_t round = 0; !HasFailure() && (round == 0 || !has_ended); ++round) {
+    const std::uint64_t group = round % 200;
+    std::vector<std::string> cells;
+    const std::uint64_t number = rows.look_up_all({.prefixes = {fmt::format(R"({{"g":{},)", group)}},
+                                                  [&](const stored_row& row) { cells.emplace_back(row.cells); })
+                                     .value()
+                                     .sequence;
+    EXPECT_EQ(cells, std::vector(group < number ? window : 0, std::to_string(number)));
+    if (group != 0) continue;
+    const row_snapshot snapshot = rows.take_snapshot();
+    std::size_t count = 0;
+    for (const row_snapshot::part& part : snapshot.parts) {
+      snapshot.for_each_row(part, [&](const stored_row& row) {
+        count += row.cells == std::to_string(snapshot.mark.sequence) ? 1 : 1'000'000;
+      });
+    }
+    EXPECT_EQ(count, snapshot.mark.sequence * window);
+    EXPECT_EQ(count, snapshot.row_count);
+  }
+}
+
 TEST(ServedCopy, NamesTheRemedyIfTheDiskRefusesItsRows) {
   block_store blocks(0, "/dev/null/folder");
   EXPECT_TRUE(blocks.store("rows").error().message.contains("--data"));
@@ -271,6 +315,19 @@ TEST_F(ServedView, FindsAKeyThatTheViewSpellsInItsOwnTimeZone) {
   ASSERT_TRUE((sample::record{2, key, std::nullopt, header}.add_to(*builder)));
   ASSERT_TRUE(builder->reach(partition_id(0), offset(4), offset(4)));
   EXPECT_EQ(look_up_row(*copy, "2026-01-01T00:00:00Z"), std::nullopt);
+}
+
+TEST_F(ServedView, StopsBeforeAValueThatItsSourceTypeDoesNotHold) {
+  constexpr std::string_view header =
+      R"json({"name":"v","key":{"code":"string"},"value":{"code":"string:CHAR(3)","n":"int64:SMALLINT"}})json";
+  const std::string key = R"({"code":"ž  "})";
+  const std::string row = R"({"code":"ž  ","n":-32768})";
+  open(header);
+  ASSERT_TRUE((sample::record{0, key, row, header}.add_to(*builder)));
+  ASSERT_TRUE(builder->finish_loading());
+  for (const char* const text : {"ž", "ž     "}) EXPECT_EQ(look_up_row(*copy, text), row);
+  EXPECT_FALSE((sample::record{2, key, R"({"code":"ž  ","n":32768})", header}.add_to(*builder)));
+  EXPECT_FALSE((sample::record{2, key, R"({"code":"ž","n":1})", header}.add_to(*builder)));
 }
 
 TEST_F(ServedView, WithoutAKeySendsItsLastRowsInOrderAndThenEveryRow) {
