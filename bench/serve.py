@@ -227,9 +227,10 @@ class Workloads:
         return {"serve.lookup_p99": find_p99(delays)}
 
     def query(self, row: str, who: str) -> dict[str, float]:
-        # A new process starts its engine, and each column's first scan fills a cache.
+        # The first query on this port starts an engine, and each column's first scan fills a cache.
         if who == OURS:
-            self.service.rows(QUERIES[row])
+            address = f"postgresql://127.0.0.1:{self.service.postgres_port}"
+            subprocess.run([Postgres.programs + "psql", "-X", "-c", QUERIES[row], address], check=True, capture_output=True)
         with self.changing(who):
             return {row: float(re.findall(r"latency average = ([\d.]+)", self.run_pgbench(who, QUERIES[row])[1])[0])}
 
