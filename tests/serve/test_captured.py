@@ -21,7 +21,8 @@ QUERIES = [
     "SELECT * FROM totals WHERE code = 'c1'",
     f"SELECT sum(qty) / 7 AS a, sum(level), max(qty) / 2 AS b, sum(qty) FILTER (WHERE code = 'c1') AS c FROM {ITEMS}",
     "SELECT sum(qty) OVER (ORDER BY id) / 7 AS a, n / 7 AS b FROM priced JOIN totals USING (id) ORDER BY id",
-    "SELECT length(code)::int, code::text, code LIKE 'c_' AS a, code > 'c1' AS b, code = 'c1 ' AS c FROM priced ORDER BY id",
+    "SELECT length(code)::int, code::text, code LIKE 'c_' AS a, code > 'c1' AS b, code = 'c1 ' AS c "
+    "FROM priced ORDER BY id",
     f"""SELECT doc->'a'->>'b' = '1' AS a, doc @> '{{"a": {{"b": 1.0}}}}' AS b, doc @> '{{"b": 1}}' AS c, '{{}}' <@ doc AS d,
     doc ? 'tags' AS e, doc ?| ARRAY['x', 'a'] AS f, doc ?& '{{a,"tags"}}' AS g, doc #>> '{{tags, -1}}' AS h,
     (doc #> ARRAY['a', 'b'])::text AS i, doc->'tags' @> '"x"' AND doc->'tags' ? 'y z' AS j, doc->'tags'->>0 AS k,
