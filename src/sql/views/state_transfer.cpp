@@ -4,6 +4,7 @@
 
 #include "sql/views/lineage.hpp"
 #include "sql/views/sort_key.hpp"
+#include "sql/views/type_dependence.hpp"
 
 namespace moldau::views {
 namespace {
@@ -47,6 +48,10 @@ class transfer_planner {
     // A lookup would join earlier rows with the table's present ones.
     if (one.is_lookup) return one.remembers_matches || how.is_stored[1] ? std::nullopt : std::optional(false);
     const bool has_all_rows = !std::ranges::contains(how.is_stored, true);
+    // The earlier state would have other values than the new plan gives for the same records.
+    if (!has_all_rows && one.kind == node_kind::map &&
+        depends_on_types(one, new_nodes_[one.inputs[0]].types.size(), find_widened_cells(one.inputs[0])))
+      return std::nullopt;
     if (has_all_rows || one.kind <= node_kind::union_all) return has_all_rows;
     if (!(is_same_query_ ? match_by_place(index, how) : match_by_lineage(index, how))) return std::nullopt;
     out_.nodes[index] = how;
@@ -59,10 +64,41 @@ class transfer_planner {
            (!how.is_stored[0] && one.join != join_kind::full);
   }
 
+  [[nodiscard]] std::vector<widened_cell> find_widened_cells(std::size_t index) const {
+    const node& one = new_nodes_[index];
+    std::vector<widened_cell> out;
+    if (one.kind != node_kind::input) {
+      // Any number that can have a fraction may come from a widened cell.
+      std::optional<bool> was_whole;
+      for (const std::size_t input : one.inputs) {
+        for (const widened_cell& cell : find_widened_cells(input))
+          was_whole = was_whole.value_or(false) || cell.was_whole;
+      }
+      for (std::size_t i = 0; was_whole && i < one.types.size(); ++i) {
+        if (can_have_fraction(one.types[i])) out.push_back({i, one.types[i], *was_whole});
+      }
+      return out;
+    }
+    const auto old = find_old_input(one.source);
+    const std::vector<std::string>& known = before_.input_columns[one.source];
+    for (std::size_t i = 0; old != old_nodes_.end() && i < one.types.size(); ++i) {
+      const auto name = std::ranges::find(known, after_.input_columns[one.source][i]);
+      if (name == known.end()) continue;
+      const std::string& before = old->types[static_cast<std::size_t>(name - known.begin())];
+      // Text that becomes a number had only nulls.
+      if (before != one.types[i] && before != "VARCHAR") out.push_back({i, one.types[i], before.contains("BIGINT")});
+    }
+    return out;
+  }
+
+  [[nodiscard]] std::vector<node>::const_iterator find_old_input(std::size_t source) const {
+    return std::ranges::find_if(old_nodes_,
+                                [&](const node& one) { return one.kind == node_kind::input && one.source == source; });
+  }
+
   bool add_table(std::size_t index) {
     const std::size_t source = new_nodes_[index].source;
-    const auto old = std::ranges::find_if(
-        old_nodes_, [&](const node& one) { return one.kind == node_kind::input && one.source == source; });
+    const auto old = find_old_input(source);
     if (old == old_nodes_.end()) return false;
     node_transfer how{.source = static_cast<std::size_t>(old - old_nodes_.begin())};
     const std::vector<std::string>& known = before_.input_columns[source];
