@@ -13,7 +13,7 @@ set(MOLDAU_FOLDER_PARTS
     "src/client|testing/fake_broker|tests/client=client"
     "src/streams|tests/streams=streams"
     "src/admin/(console|operations)|tests/console=console"
-    "src/(admin|sql)/[a-z_]+|tests/(cli|sql|serve|views|view_queries)=cli"
+    "src/(admin|sql)/[a-z_]+|tests/(cli|sql|serve|views|view_queries|view_chains)=cli"
     "tools|bench=tools"
     "tests/packaging=packaging"
     "tests/upgrade=upgrade")

@@ -1,8 +1,10 @@
 """Each commit of each view in a chain equals its expanded query, at one position in each topic and at one clock.
 
+These chains run in real processes. tests/view_chains has many more in one process.
 MOLDAU_VIEW_CHAINS sets the number of seeded chains, and MOLDAU_VIEW_SEED the first seed.
 """
 
+import functools
 import json
 import os
 import signal
@@ -97,9 +99,9 @@ class Chains(ViewTest):
 
     def wait_until_caught_up(self, chain):
         last, wanted = list(chain.queries)[-1], now_ms()
-        wait_until("the last view catches up", lambda: state_topic(last) in self.topics() and any(
-            cut["caught_up_ms"] >= wanted for cut in self.cuts(last)), 120,
-            details=lambda: ({name: self.task(name) for name in chain.queries}, chain.queries, self.worker.log_tail()))
+        wait_until("the last view catches up", lambda: self.metric(last, "caught_up_timestamp_seconds") * 1000 >= wanted,
+                   120, details=lambda: ({name: self.task(name) for name in chain.queries}, chain.queries,
+                                         self.worker.log_tail()))
 
     def disturb(self, chain, how):
         if how == "pause":
@@ -124,12 +126,15 @@ class Chains(ViewTest):
         announced = {cut["read"][view][0] for cut in cuts}
         if chain.forms[view][0] != FILTER:
             self.assertLessEqual(len(ends - announced), 2, (view, sorted(ends - announced)))
+        changes = [(one.offset(), one.key() or one.offset(), parse(one.value())) for one in messages]
+        answer = functools.cache(lambda query: Counter(database.execute(query).fetchall()))
+        versions = list(chain.versions)
         for cut in cuts:
-            end = cut["read"][view][0]
-            rows = {one.key() or one.offset(): parse(one.value()) for one in messages if one.offset() < end}
+            rows = {key: value for offset, key, value in changes if offset < cut["read"][view][0]}
             found = Counter(tuple(one.values()) for one in rows.values() if one is not None)
-            expected = [Counter(database.execute(chain.expand(view, one, cut)).fetchall()) for one in chain.versions]
-            self.assertIn(found, expected, (view, cut, chain.versions))
+            if found != answer(chain.expand(view, versions[0], cut)):
+                versions.reverse()
+            self.assertEqual(found, answer(chain.expand(view, versions[0], cut)), (view, cut, chain.versions))
             late = [one for one in chain.records if one[0] in cut["read"] and one[2] >= cut["read"][one[0]][one[1]]
                     and one[-1] * 1000 < cut["clock_us"]]
             self.assertEqual(late, [], f"the clock of {view} is ahead of these records: {cut}")

@@ -1,6 +1,7 @@
 """The base class of the tests of materialized views: a broker, and a worker that `moldau sql` finds."""
 
 import json
+import urllib.request
 from decimal import Decimal
 from typing import ClassVar
 
@@ -16,6 +17,12 @@ def row(key=None, **fields):
 
 def tombstone(key):
     return {"key": str(key), "value": None}
+
+
+def event(key, op, **after):
+    value = {"op": op, "before": {"id": key} if op == "d" else None, "after": after or None,
+             "source": {"connector": "postgresql"}}
+    return {"key": None if key is None else json.dumps({"id": key}), "value": json.dumps(value)}
 
 
 def parse(text):
@@ -75,6 +82,13 @@ class ViewTest(SqlTest):
 
     def resume(self, name):
         self.worker.ask("PUT", f"/connectors/{name}/resume")
+
+    def metric(self, view, name):
+        """0 while the view has none."""
+        with urllib.request.urlopen(f"http://{self.worker.name}/metrics", timeout=60) as answer:
+            lines = answer.read().decode().splitlines()
+        return next((float(one.split()[-1]) for one in lines
+                     if one.startswith(f'moldau_connect_view_{name}{{connector="{view}"}}')), 0)
 
     def topics(self):
         return set(self.producer().list_topics(timeout=60).topics)
