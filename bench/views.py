@@ -11,7 +11,7 @@ Both read and write JSON, exactly once. docs/internals/benchmarks.md describes t
     views.step                        processor ms for 1,000 records ÷ with a tenth of the state  ≤ 2
     views.idle.{memory_mb,cpu_share}  an idle view's process                                      ≤ 100; ≤ 0.01
     views.chain.delay_p99             as views.delay_p99, to the result of a chain of three       ≤ 300
-    views.chain.idle.{memory_mb,      30 idle views in three chains: the sums of their
+    views.chain.idle.{memory_mb,      30 views in three chains, idle for 35 s: the sums of their
                       cpu_share}      proportional memory and of their shares of a core           ≤ 300; ≤ 0.05
 """
 
@@ -51,6 +51,8 @@ STEPS = 30
 STEP_RECORDS = 1000
 # Longer than a view's commit interval, so that each group of records is a step and a commit of its own.
 STEP_PAUSE_SECONDS = 0.15
+# A view without records or a clock closes its SQL engine after 30 s.
+IDLE_SECONDS = 35
 
 
 def start_flink(folder: Path) -> machine.Resident:
@@ -212,7 +214,9 @@ class Workloads:
             self.produce(f"{prefix}input", [b'\t{"id":%d}\n' % key for key in range(100)])
             for letter in "abc":
                 chains.enter_context(self.chain(f"{prefix}input", f"{prefix}{letter}", 10))
+            time.sleep(IDLE_SECONDS)
             pids = child_processes(self.worker.process.pid)
+            check_output("the number of views", 30, len(pids))
             before = sum(map(machine.cpu_seconds, pids))
             time.sleep(seconds)
             # The processes share the pages of their libraries.

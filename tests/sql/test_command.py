@@ -230,7 +230,15 @@ class Command(SqlTest):
             ],
         )
         self.assertEqual(self.rows("SELECT id, note, _operation FROM latest('captured')"), [(2, "new", "update")])
-        self.send("captured", [change("u", "2", {"id": 2, "note": "__debezium_unavailable_value"})])
+        left_out = "__debezium_unavailable_value"
+        self.send("captured", [change("c", "5", {"id": 5, "note": "five", "tags": ["a"]}),
+                               change("u", "2", {"id": 2, "note": left_out, "tags": ["b"]}),
+                               change("u", "5", {"id": 5, "note": "later", "tags": [left_out]}),
+                               change("u", "5", {"id": 5, "note": left_out, "tags": [left_out]})])
+        self.assertEqual(self.rows("SELECT id, note, tags FROM captured ORDER BY id"),
+                         [(2, "new", ["b"]), (5, "later", ["a"])])
+        # The row's earlier value was deleted with it.
+        self.send("captured", [change("u", "3", {"id": 3, "note": left_out})])
         self.assertIn("REPLICA IDENTITY FULL", self.refusal("FROM latest('captured')"))
         self.send("captured", ['{"id": 4}'])
         self.assertIn("needs a key", self.refusal("SELECT id FROM latest('captured')"))

@@ -34,6 +34,8 @@ class checked_view {
   /// As after a restart, only the plan's text and the state remain.
   void reopen() { flow_.emplace(dataflow::open(read_plan(write_plan(planned)).value(), *stored, limits_).value()); }
 
+  void close_engine() { flow_->close_engine(); }
+
   /// Gives the column `d` one more digit, and goes on from the state. Returns false if the plan can't.
   bool widen() {
     const auto name_columns = [&](const plan& of) {

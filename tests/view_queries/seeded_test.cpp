@@ -33,6 +33,7 @@ std::optional<std::string> find_difference(std::uint64_t seed, std::unique_ptr<m
     for (int step = 0; step < 16; ++step) {
       clock_us += static_cast<std::int64_t>(random.below(4)) * 10 * minute_us;
       if (random.below(20) == 0) view.reopen();
+      if (step == 9 && seed % 8 == 0) view.close_engine();
       view.step(random.make_records(clock_us), clock_us).value();
       if (const row_set expected = view.expected_rows(); view.rows() != expected) {
         return fmt::format("{}\nafter step {}, it lacks {}\nand has too many: {}", query, step,

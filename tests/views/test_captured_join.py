@@ -1,11 +1,15 @@
-"""A join of captured PostgreSQL tables reaches a table through the SQL sink, and equals PostgreSQL's own answer."""
+"""A join of captured PostgreSQL tables reaches a table through the SQL sink, and equals PostgreSQL's own answer.
+A captured transaction enters a view whole.
+"""
 
+import functools
+import json
 from decimal import Decimal
 from random import Random
 
 from view_cases import ViewTest
 
-from testbed.servers.databases import Postgres
+from testbed.servers.databases import MariaDb, Postgres
 from testbed.waiting import poll, wait_until
 
 QUERY = ("SELECT c.country, o.day, sum(o.total) AS total, count(*) AS orders, max(o.paid) AS paid "
@@ -81,31 +85,46 @@ class CapturedJoin(ViewTest):
         self.resume("furthest")
         self.assertRegex(self.wait_for_state("furthest", "FAILED"), "(?s)new label.*view.discard.history")
 
+
+class PostgresTransfers(ViewTest):
+    def start_database(self):
+        """Returns the server, its database's name, and its function that sleeps."""
+        return Postgres(), "postgres", "pg_sleep"
+
     def test_a_transaction_enters_whole_across_tables_views_and_restarts(self):
-        random, database = Random(1), Postgres()
-        self.addCleanup(database.remove)
-        database.run("".join(f"CREATE TABLE {name} (id int PRIMARY KEY, balance int); "
-                             f"INSERT INTO {name} SELECT generate_series(0, 4), 0;" for name in ("current", "savings")))
-        source = database.connector("postgres", "bank") | {"max.batch.size": "7"}
+        random, (server, database, sleep) = Random(1), self.start_database()
+        self.addCleanup(server.remove)
+        run, prefix = functools.partial(server.run, database=database), f"bank.{server.schema(database)}"
+        run("".join(f"CREATE TABLE {name} (id int PRIMARY KEY, balance int); "
+                    f"INSERT INTO {name} VALUES (0, 0), (1, 0), (2, 0), (3, 0), (4, 0);" for name in ("giro", "savings")))
+        source = server.connector(database, "bank") | {"max.batch.size": "7"}
         self.worker.create("bank", source)
         self.addCleanup(lambda: self.worker.ask("DELETE", "/connectors/bank"))
-        wait_until("the snapshot is there", lambda: "bank.public.savings" in self.topics() and len(
-            self.receive("bank.public.savings")) == 5, details=lambda: self.task("bank"))
+        wait_until("the snapshot is there", lambda: f"{prefix}.savings" in self.topics() and len(
+            self.receive(f"{prefix}.savings")) == 5, details=lambda: self.task("bank"))
+
+        def list_cut_sizes():
+            cuts = (json.loads(one.headers()[0][1]) for one in self.receive("_moldau-capture-commits"))
+            return {sum(sum(ends) for topic, ends in cut["read"].items() if topic.startswith(prefix)) for cut in cuts}
+
+        # The snapshot's ten rows take two polls.
+        wait_until("the snapshot has its cut", lambda: 10 in list_cut_sizes(), details=list_cut_sizes)
+        self.assertEqual(list_cut_sizes(), {0, 10})
         total = "SELECT sum(balance) AS total, sum(abs(balance)) AS moved FROM {}"
-        for name in ("current", "savings"):
-            self.create(f"in_{name}", total.format(f"bank.public.{name}"))
-        self.create("direct", total.format("(FROM bank.public.current UNION ALL FROM bank.public.savings)"))
+        for name in ("giro", "savings"):
+            self.create(f"in_{name}", total.format(f"{prefix}.{name}"))
+        self.create("direct", total.format(f"(FROM {prefix}.giro UNION ALL FROM {prefix}.savings)"))
         self.create("chained", "SELECT max(c.total + s.total) AS total, max(c.moved + s.moved) AS moved "
-                               "FROM in_current c, in_savings s")
+                               "FROM in_giro c, in_savings s")
 
         def transfer():
             amount = random.randrange(1, 100)
-            return (f"BEGIN; UPDATE current SET balance = balance - {amount} WHERE id = {random.randrange(5)};"
+            return (f"BEGIN; UPDATE giro SET balance = balance - {amount} WHERE id = {random.randrange(5)};"
                     f"UPDATE savings SET balance = balance + {amount} WHERE id = {random.randrange(5)}; COMMIT;"
-                    f"SELECT pg_sleep({random.choice([0, 0, 0.02])});")
+                    f"SELECT {sleep}({random.choice([0, 0, 0.02])});")
 
         for is_killed in (False, True, False):
-            database.run("".join(transfer() for _ in range(200)))
+            run("".join(transfer() for _ in range(200)))
             if is_killed:
                 configs = {name: self.worker.ask("GET", f"/connectors/{name}/config").json
                            for name in self.worker.ask("GET", "/connectors").json}
@@ -113,9 +132,18 @@ class CapturedJoin(ViewTest):
                 self.use(self.start_worker())
                 for name, config in (configs | {"bank": source}).items():
                     self.worker.create(name, config)
-            moved = int(database.run("SELECT 2 * sum(balance) FROM savings;"))
+            moved = int(run("SELECT 2 * sum(balance) FROM savings;"))
             for view in ("direct", "chained"):
                 self.expect(view, [(0, moved)])
         for view in ("direct", "chained"):
             self.assertEqual({value["total"] for _, value in self.changes(view)}, {0}, view)
             self.assertGreater(len(self.changes(view)), 3)
+
+
+class MariaDbTransfers(PostgresTransfers):
+    """MySQL's connector has the same reader of the log."""
+
+    def start_database(self):
+        server = MariaDb()
+        server.run("CREATE DATABASE money;")
+        return server, "money", "sleep"

@@ -1,12 +1,12 @@
 """A view's history outlives its inputs, a chain can be changed, and a deleted row is erased."""
 
+import functools
 import os
 import subprocess
-import urllib.request
 from decimal import Decimal
 
 from confluent_kafka.admin import AdminClient, ConfigResource
-from view_cases import ViewTest, row, state_topic, tombstone
+from view_cases import ViewTest, event, row, state_topic, tombstone
 
 from testbed.waiting import wait_until
 
@@ -41,6 +41,48 @@ class History(ViewTest):
         self.send("trips", [row(k="b", km=40, fare={"cents": 0.5})])
         self.expect("longest", [("a", Decimal("20.0")), ("b", Decimal("40.0"))])
         self.expect("overall", [(Decimal("112.5"),)])
+
+    def test_a_state_with_values_that_depend_on_the_type_is_not_widened(self):
+        self.send("legs", [row(km=10, fare={"cents": 100, "kind": "day"})])
+        queries = {"spelled": "SELECT km || ' km' AS k, count(*) AS n FROM legs GROUP BY ALL",
+                   "euros": "SELECT max(fare.cents // 100)::BIGINT AS n FROM legs",
+                   "labelled": "SELECT if(km > 5, 'long', 'short') || fare.kind AS k, sum(km) AS km FROM legs GROUP BY ALL"}
+        for name, query in queries.items():
+            self.create(name, query)
+        self.expire("legs")
+        self.send("legs", [row(km=7.5, fare={"cents": 0.5, "kind": "day"})])
+        self.expect("labelled", [("longday", Decimal("17.5"))])
+        for name in ("spelled", "euros"):
+            self.assertIn("view.discard.history", self.wait_for_state(name, "FAILED"))
+
+    def test_the_markers_of_a_compacted_input_are_no_lost_history(self):
+        self.tool("topic", "create", "ledger", "-c", "cleanup.policy=compact")
+        producer = self.producer(**{"transactional.id": "ledger", "enable.idempotence": True})
+        producer.init_transactions(60)
+        for number, end in [(1, producer.commit_transaction), (2, producer.abort_transaction),
+                            (4, producer.commit_transaction)]:
+            producer.begin_transaction()
+            producer.produce("ledger", **row(1, n=number))
+            producer.flush(60)
+            end(60)
+        self.create("booked", "SELECT sum(n) AS n FROM ledger")
+        self.expect("booked", [(5,)])
+        self.replace("booked", "SELECT sum(n * n) AS n FROM ledger")
+        self.assertEqual(self.current("booked"), [(17,)])
+
+    def test_a_large_value_that_compaction_has_removed_outlives_a_replacement(self):
+        self.tool("topic", "create", "papers", "-c", "cleanup.policy=compact", "-c", "segment.ms=1",
+                  "-c", "min.cleanable.dirty.ratio=0")
+        self.send("papers", [event(1, "c", id=1, doc="long", n=1)])
+        self.create("filed", "SELECT id, doc, n FROM papers")
+
+        def is_compacted():
+            self.send("papers", [event(1, "u", id=1, doc="__debezium_unavailable_value", n=2)])
+            return self.receive("papers")[0].offset() > 0
+
+        wait_until("the first record is gone", is_compacted)
+        self.replace("filed", "SELECT id, upper(doc) AS doc, n FROM papers")
+        self.assertEqual(self.current("filed"), [(1, "LONG", 2)])
 
     def test_another_query_keeps_the_state_that_it_shares(self):
         self.send("sales", [row(day=1, n=1, m=1), row(day=1, n=2, m=1), row(day=2, n=4, m=1)])
@@ -162,13 +204,7 @@ class History(ViewTest):
     def test_a_view_has_metrics_for_its_lag_and_its_state(self):
         self.send("gauged", [row(n=1)])
         self.create("gauge", "SELECT sum(n) AS n FROM gauged")
-
-        def read(name):
-            with urllib.request.urlopen(f"http://{self.worker.name}/metrics", timeout=60) as answer:
-                lines = answer.read().decode().splitlines()
-            return next((float(one.split()[-1]) for one in lines
-                         if one.startswith(f'moldau_connect_view_{name}{{connector="gauge"}}')), 0)
-
+        read = functools.partial(self.metric, "gauge")
         first = wait_until("the view has a time", lambda: read("caught_up_timestamp_seconds"))
         wait_until("that time moves", lambda: read("caught_up_timestamp_seconds") > first)
         self.assertGreater(read("state_bytes"), 0)

@@ -1,20 +1,16 @@
 """A view reads each record of its inputs once, or stops and says why."""
 
 import json
+import os
+import subprocess
 import time
 from decimal import Decimal
 
 from confluent_kafka import TopicPartition
 from confluent_kafka.admin import AdminClient, NewPartitions
-from view_cases import ViewTest, parse, row, state_topic, tombstone
+from view_cases import ViewTest, event, parse, row, state_topic, tombstone
 
 from testbed.waiting import wait_until
-
-
-def event(key, op, **after):
-    value = {"op": op, "before": {"id": key} if op == "d" else None, "after": after or None,
-             "source": {"connector": "postgresql"}}
-    return {"key": None if key is None else json.dumps({"id": key}), "value": json.dumps(value)}
 
 
 class Inputs(ViewTest):
@@ -376,6 +372,42 @@ class Inputs(ViewTest):
                               "sum(jsonb_array_length(tags)) AS n, max(jsonb_extract_path_text(tags, '1')) AS tag "
                               "FROM dated GROUP BY ALL")
         self.assertEqual(self.current("binned"), [("04 Mar 15:00", 2, "b")])
+
+    def test_a_lookup_waits_for_a_row_behind_an_open_transaction(self):
+        self.send("towns", [row(1, id=1, town="Brno")])
+        self.send("parcel_scans", [row(id=1)])
+        self.create("routed", "SELECT id, town FROM parcel_scans LEFT JOIN lookup('towns') USING (id)")
+        slow = self.producer(**{"transactional.id": "slow", "enable.idempotence": True})
+        slow.init_transactions(60)
+        slow.begin_transaction()
+        slow.produce("towns", **row(3, id=3, town="Linz"))
+        slow.flush(60)
+        self.send("towns", [row(2, id=2, town="Graz")])
+        self.send("parcel_scans", [row(id=2)])
+        wait_until("the view says why it waits", lambda: "open transaction" in self.shown("routed")["message"])
+        slow.abort_transaction(60)
+        self.expect("routed", [(1, "Brno"), (2, "Graz")])
+
+    def test_an_unfinished_snapshot_holds_the_view_until_its_connector_is_given_up(self):
+        def write_cut(end):
+            cut = {"read": {"accounts": [end]}, "captured": ["accounts"], "caught_up_ms": int(time.time() * 1000)}
+            self.send("_moldau-capture-commits", [{"key": "bank", "value": "{}",
+                                                   "headers": {"moldau.commit": json.dumps(cut)}}])
+
+        write_cut(0)
+        self.send("accounts", [event(1, "r", id=1, balance=5)])
+        self.addCleanup(self.worker.ask, "DELETE", "/connectors/balanced")
+        self.configure("balanced", "SELECT sum(balance) AS total FROM accounts")
+        wait_until("the view is defined", lambda: "balanced" in self.topics())
+        self.send("accounts", [event(2, "r", id=2, balance=-5)])
+        write_cut(2)
+        self.expect("balanced", [(0,)])
+        self.send("accounts", [event(1, "u", id=1, balance=7)])
+        command = wait_until("the view names a remedy", lambda: self.shown("balanced")["message"].partition("run: ")[2])
+        self.assertEqual([value["total"] for _, value in self.changes("balanced")], [0])
+        subprocess.run(command.replace("moldau produce", f"{os.environ['MOLDAU_BIN']} produce"), shell=True, check=True,
+                       env=self.environment, timeout=60)
+        self.expect("balanced", [(2,)])
 
     def test_an_update_without_its_large_value_keeps_that_value(self):
         self.send("large", [event(1, "c", id=1, doc="long", n=1)])

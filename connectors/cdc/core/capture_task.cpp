@@ -65,8 +65,11 @@ void capture_task::report_whole_records() {
   if (writer_->last_commit_ms() > restarted_ms_) restarted_ms_ = 0;
   if (restarted_ms_ != 0 && is_streaming_ && steady_now() - last_record_at_ < std::chrono::seconds(1)) return;
   const std::optional<std::size_t> count = writer_->count_whole_records();
-  if (!count || context_->is_preview()) return;
-  static_cast<void>(context_->stored_offset(value::map({{"moldau.whole.records", static_cast<std::int64_t>(*count)}})));
+  // The worker takes -1 for the middle of a snapshot, in which one table may still lack the rows that another has.
+  const bool is_in_snapshot = !is_streaming_ && (reader_ || pending_error_);
+  if ((!count && !is_in_snapshot) || context_->is_preview()) return;
+  const std::int64_t report = is_in_snapshot ? -1 : static_cast<std::int64_t>(*count);
+  static_cast<void>(context_->stored_offset(value::map({{"moldau.whole.records", report}})));
 }
 
 result<void> capture_task::check_exclusions() {

@@ -18,6 +18,8 @@ constexpr std::chrono::milliseconds commit_ends_interval{100};
 constexpr std::chrono::seconds commit_refresh_interval{5};
 /// The task sends nothing while it lists the ends, so it does so for at most this part of its time.
 constexpr int commit_ends_share = 20;
+/// The task's report for a poll in the middle of a snapshot.
+constexpr std::int64_t unfinished_snapshot = -1;
 
 }  // namespace
 
@@ -53,7 +55,10 @@ void capture_commits::note_ends_if_due(client::producer& sender) {
 }
 
 void capture_commits::after_poll(client::producer& sender, bool is_committed) {
-  if (whole_records_ == polled_records_) note_ends_if_due(sender);
+  const bool is_in_snapshot = whole_records_ == unfinished_snapshot;
+  // A view of the snapshot's next table must learn to wait before it reads.
+  if (is_in_snapshot && listed_topics_ != topics_.size() && !has_warned_) next_ends_ = {};
+  if (is_in_snapshot || whole_records_ == polled_records_) note_ends_if_due(sender);
   whole_records_.reset();
   polled_records_ = 0;
   if (is_committed && has_unwritten_ends_) write_ends();
@@ -72,25 +77,33 @@ result<void> capture_commits::note_ends(client::producer& sender) {
     MOLDAU_TRY(written);
   }
   if (!producer_) MOLDAU_TRY(open());
-  MOLDAU_TRY(wait(sender.flush()));
+  const bool is_in_snapshot = whole_records_ == unfinished_snapshot;
+  if (!is_in_snapshot) MOLDAU_TRY(wait(sender.flush()));
   // After a failed record, the task ends or reads again.
   if (has_failed_()) return {};
   if (env_.now() >= next_refresh_ || listed_topics_ != topics_.size()) MOLDAU_TRY(list_partitions());
   if (partitions_.empty()) return {};
   const std::int64_t now_ms = env_.wall_ms();
+  positions ends;
+  if (is_in_snapshot) {
+    // No view reads beyond this cut, so all wait for the one after the snapshot.
+    for (const topic_partition& partition : partitions_) ends[partition] = offset(0);
+    has_unwritten_ends_ |= std::exchange(ends_, ends) != ends;
+    ends_ms_ = now_ms;
+    return {};
+  }
   std::map<topic_partition, client::offset_spec> wanted;
   for (const topic_partition& partition : partitions_) wanted.emplace(partition, client::offset_spec::latest());
   MOLDAU_TRY_ASSIGN(const auto listed,
                     wait(admin_->list_offsets(std::move(wanted), client::isolation::read_uncommitted)));
-  positions ends;
   for (const auto& [partition, found] : listed) {
     if (!found) next_refresh_ = {};
     MOLDAU_TRY(found);
     ends[partition] = found->offset;
     // Another connector has taken that topic over.
     const auto known = ends_.find(partition);
-    if (known != ends_.end() && known->second != found->offset && !topics_.contains(partition.topic) &&
-        earlier_topics_.erase(partition.topic) > 0)
+    const bool has_moved = known != ends_.end() && known->second != offset(0) && known->second != found->offset;
+    if (has_moved && !topics_.contains(partition.topic) && earlier_topics_.erase(partition.topic) > 0)
       next_refresh_ = {};
   }
   if (ends == ends_) return {};

@@ -57,6 +57,7 @@ class committer final : public destination {
   result<void> skip(const bad_record& bad) override;
   result<void> commit(const progress& reached) override;
   void announce(const cut& reached) override;
+  void note_wait(const std::string& cause) override { wait_note_ = cause; }
   bool is_full() const override { return in_.store.needs_saving(); }
   result<void> observe(const progress& reached, std::uint64_t records_read) override;
 
@@ -109,6 +110,8 @@ class committer final : public destination {
   [[nodiscard]] result<void> update_settings();
   /// Retention would remove the rows that haven't changed for long.
   [[nodiscard]] result<void> check_result_policy();
+  [[nodiscard]] result<void> check_and_repair(const progress& reached);
+  void find_stopped_input();
   [[nodiscard]] std::string describe_state() const;
   void report_if_due();
 
@@ -150,7 +153,12 @@ class committer final : public destination {
   std::vector<std::string> input_views_;
   /// Set while one of them, or a view that they read, isn't up to date.
   std::string stale_note_;
+  std::string wait_note_;
   bool is_behind_ = false;
+  /// The number of commits at the last `check_and_repair`.
+  std::optional<std::uint64_t> checked_commits_;
+  std::int64_t next_quiet_check_ms_ = 0;
+  std::int64_t next_policy_check_ms_ = 0;
   std::int64_t next_input_check_ms_ = 0;
   std::int64_t next_report_ms_ = 0;
   std::int64_t next_check_ms_ = 0;

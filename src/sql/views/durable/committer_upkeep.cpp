@@ -16,6 +16,8 @@ namespace {
 
 constexpr std::int64_t settings_check_interval_ms = 60'000;
 constexpr std::int64_t input_check_interval_ms = 3000;
+/// For the checks of a view that commits nothing.
+constexpr std::int64_t quiet_upkeep_interval_ms = 5000;
 /// Compaction leaves the active segment alone, so it hasn't yet removed the row that a record of this age overwrote.
 constexpr std::int64_t uncompacted_age_ms = 600'000;
 
@@ -85,8 +87,11 @@ result<void> committer::overwrite_aborted_results() {
 }
 
 result<void> committer::check_own_topics() {
+  MOLDAU_TRY_ASSIGN(const auto topics, in_.admin.describe_topics({in_.options.name, state_topic_}).get());
   for (const auto& [name, id] :
        {std::pair(in_.options.name, committed_.result_topic), {state_topic_, state_topic_id_}}) {
+    if (topics.at(name) && topics.at(name)->id == id) continue;
+    // This tells a deletion from other errors.
     MOLDAU_TRY_ASSIGN(const auto described, describe_topic(in_.admin, name));
     if (described && described->id == id) continue;
     if (name == in_.options.name) {
@@ -178,21 +183,38 @@ result<void> committer::observe(const progress& reached, std::uint64_t records_r
   next_check_ms_ = in_.options.loop.steady_ms() + report_interval_ms;
   // A heartbeat would create a deleted state topic again.
   MOLDAU_TRY(check_own_topics());
-  if (in_.options.loop.steady_ms() >= next_input_check_ms_) {
-    // At first, the brokers may not show a policy yet that this start has set.
-    if (next_input_check_ms_ != 0) MOLDAU_TRY(check_result_policy());
-    const std::string cause = sql::describe_stopped_input(in_.reads, in_.admin, input_views_);
-    stale_note_ = cause.empty() ? "" : "the view isn't up to date, because " + cause;
-    next_input_check_ms_ = in_.options.loop.steady_ms() + input_check_interval_ms;
-  }
-  MOLDAU_TRY(check_results(reached));
-  MOLDAU_TRY(update_settings());
-  MOLDAU_TRY(erase_deleted_rows(reached));
+  find_stopped_input();
+  MOLDAU_TRY(check_and_repair(reached));
   in_.status.refresh(reached.caught_up_ms, problem_);
   return {};
 }
 
+result<void> committer::check_and_repair(const progress& reached) {
+  const std::int64_t now_ms = in_.options.loop.steady_ms();
+  if (checked_commits_ == report_.commits && now_ms < next_quiet_check_ms_) return {};
+  next_quiet_check_ms_ = now_ms + quiet_upkeep_interval_ms;
+  if (now_ms >= next_policy_check_ms_) {
+    // At first, the brokers may not show a policy yet that this start has set.
+    if (checked_commits_) MOLDAU_TRY(check_result_policy());
+    next_policy_check_ms_ = now_ms + input_check_interval_ms;
+  }
+  checked_commits_ = report_.commits;
+  MOLDAU_TRY(check_results(reached));
+  MOLDAU_TRY(update_settings());
+  return erase_deleted_rows(reached);
+}
+
+void committer::find_stopped_input() {
+  // The search reads the status of each view below. None of them has stopped while this view's cuts are recent.
+  if (in_.options.loop.wall_ms() - report_.caught_up_ms <= input_check_interval_ms) return stale_note_.clear();
+  if (in_.options.loop.steady_ms() < next_input_check_ms_) return;
+  const std::string cause = sql::describe_stopped_input(in_.reads, in_.admin, input_views_);
+  stale_note_ = cause.empty() ? "" : "the view isn't up to date, because " + cause;
+  next_input_check_ms_ = in_.options.loop.steady_ms() + input_check_interval_ms;
+}
+
 std::string committer::describe_state() const {
+  if (!wait_note_.empty()) return wait_note_;
   if (!committed_.is_loaded) return "the view is reading the records that existed at its creation";
   if (!stale_note_.empty()) return stale_note_;
   if (is_behind_) return "the view hasn't caught up with its inputs for over 30 s; restart it if its lag never falls";

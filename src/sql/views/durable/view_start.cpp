@@ -245,6 +245,7 @@ class view_start {
     chosen.transactional_id = {};
     // Other views wait for these records.
     chosen.linger_ms = 0;
+    chosen.codec = client::codec::none;
     MOLDAU_TRY_ASSIGN(client::producer producer, client::producer::make(std::move(chosen)));
     status_.emplace(std::move(producer), state_topic_, last);
     return {};
@@ -410,6 +411,7 @@ class view_start {
     after.definition.ends = before.definition.ends;
     after.progress.needs_import = true;
     after.progress.read = before.progress.read;
+    after.progress.record_counts = before.progress.record_counts;
     after.progress.clock_us = before.progress.clock_us;
     after.progress.caught_up_ms = before.progress.caught_up_ms;
     after.progress.skipped_records = before.progress.skipped_records;
@@ -442,6 +444,7 @@ class view_start {
     after.progress.result_checked = before.progress.result_checked;
     after.progress.foreign_end = before.progress.foreign_end;
     after.progress.rows_begin = before.progress.rows_begin;
+    after.progress.record_counts = before.progress.record_counts;
     // A later rebuild must know which records the rows have come from.
     for (auto& [partition, begin] : after.definition.begins)
       begin = std::min(begin, position_in(before.definition.begins, partition));

@@ -104,17 +104,19 @@ class latest_operator final : public row_operator {
                                 const std::optional<sql::record_place>& truncation) {
     key_.assign(keys_prefix_).append(record.key);
     sql::cell_content before = find_current_row(context.stored.get(key_).value_or(""), truncation);
-    if (!before) {
-      throw error{errc::invalid_record,
-                  "the update lacks a large value, and the row's earlier event is gone; set REPLICA IDENTITY FULL on "
-                  "the source's table, take a new snapshot, and replace the view with a higher view.revision"};
-    }
     completed_.clear();
     std::string_view rest = record.row;
     for (std::size_t i = 0; !rest.empty(); ++i) {
-      const sql::cell_content earlier = sql::take_cell(*before);
+      const sql::cell_content earlier = before ? sql::take_cell(*before) : std::nullopt;
       const sql::cell_content own = sql::take_cell(rest);
-      sql::append_cell(completed_, std::ranges::binary_search(record.unchanged, i) ? earlier : own);
+      const bool is_unchanged = std::ranges::binary_search(record.unchanged, i);
+      // A large value is never null, so such an earlier row has lacked the column.
+      if (is_unchanged && !earlier) {
+        throw error{errc::invalid_record,
+                    "the update lacks a large value, and the event with that value is gone; set REPLICA IDENTITY FULL "
+                    "on the source's table, take a new snapshot, and run the same CREATE OR REPLACE MATERIALIZED VIEW"};
+      }
+      sql::append_cell(completed_, is_unchanged ? earlier : own);
     }
     return completed_;
   }

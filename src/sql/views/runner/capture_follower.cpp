@@ -52,8 +52,8 @@ result<std::vector<received_cut>> capture_follower::read_last_cuts() {
   }
   MOLDAU_TRY_ASSIGN(const positions ends, list_offsets(admin_, partitions, client::offset_spec::latest(),
                                                        client::isolation::read_uncommitted));
-  // Such a cut is from before its topic was created again.
-  std::erase_if(out, [&](const received_cut& one) { return is_ahead(one.cut.read, ends); });
+  // A cut beyond the ends is from before its topic was created again.
+  std::erase_if(out, [&](const received_cut& one) { return one.cut.read.empty() || is_ahead(one.cut.read, ends); });
   for (received_cut& one : out) {
     if (!is_ahead(ends, one.cut.read)) one.cut.caught_up_ms = now_ms;
   }
@@ -63,7 +63,8 @@ result<std::vector<received_cut>> capture_follower::read_last_cuts() {
 result<std::vector<received_cut>> capture_follower::poll(std::chrono::milliseconds timeout) {
   MOLDAU_TRY_ASSIGN(auto received, follower_.poll(timeout));
   std::erase_if(received, [&](const received_cut& one) {
-    return std::ranges::none_of(topics_, [&](const std::string& topic) { return has_topic(one.cut.read, topic); });
+    return !one.cut.read.empty() &&
+           std::ranges::none_of(topics_, [&](const std::string& topic) { return has_topic(one.cut.read, topic); });
   });
   return received;
 }

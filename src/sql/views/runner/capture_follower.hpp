@@ -26,7 +26,7 @@ class capture_follower {
 
   /// Begins to follow the connectors' topic once it exists. Returns their last cuts then, oldest first.
   [[nodiscard]] result<std::vector<received_cut>> look_for_topic();
-  /// The key of each cut is its connector's name.
+  /// The key of each cut is its connector's name. One without positions means that the connector is gone for good.
   [[nodiscard]] result<std::vector<received_cut>> poll(std::chrono::milliseconds timeout);
 
  private:

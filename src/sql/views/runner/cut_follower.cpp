@@ -7,6 +7,11 @@
 
 namespace moldau::views {
 
+void lengthen_fetch_wait(client::consumer_options& of) {
+  if (of.fetch_min_bytes <= 1 && of.fetch_max_wait_ms == client::consumer_options().fetch_max_wait_ms)
+    of.fetch_max_wait_ms = 2000;
+}
+
 cut_follower::cut_follower(client::consumer_options options, std::stop_token stop)
     : options_(std::move(options)), stop_(std::move(stop)) {
   options_.group_id.reset();
@@ -20,6 +25,7 @@ cut_follower::cut_follower(client::consumer_options options, std::stop_token sto
 }
 
 result<void> cut_follower::start(positions from) {
+  if (from.size() == 1) lengthen_fetch_wait(options_);
   MOLDAU_TRY_ASSIGN(client::consumer made, client::consumer::make(options_));
   MOLDAU_TRY(made.assign(std::move(from)).stopped_by(stop_).get());
   consumer_ = std::move(made);
@@ -33,8 +39,12 @@ result<std::vector<received_cut>> cut_follower::poll(std::chrono::milliseconds t
   for (const client::record_batch& batch : polled.batches) {
     for (const record_view& record : batch) {
       const auto header = std::ranges::find(record.headers, sql::view_commit_header, &header_view::key);
-      if (header == record.headers.end() || !header->value) continue;
-      std::optional<cut> one = read_cut(as_text(*header->value));
+      std::optional<cut> one;
+      if (header != record.headers.end() && header->value) {
+        one = read_cut(as_text(*header->value));
+      } else if (!record.value) {
+        one.emplace();
+      }
       if (!one) continue;
       one->written_ms = record.timestamp_ms;
       out.push_back({batch.topic(), std::string(as_text(record.key.value_or(bytes_view()))), *std::move(one)});

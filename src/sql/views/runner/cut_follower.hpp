@@ -11,9 +11,13 @@
 
 namespace moldau::views {
 
+/// Saves an idle view's time. Only for a consumer of one partition, because a resumed one waits for the others' fetch.
+void lengthen_fetch_wait(client::consumer_options& of);
+
 struct received_cut {
   std::string topic;
   std::string key;
+  /// It has no positions if the record is a tombstone.
   views::cut cut;
 };
 

@@ -211,7 +211,9 @@ result<definition> define_view(sql::read_options options, client::admin& admin, 
 progress initial_progress(const definition& of) {
   // The input views may not have reached the time of the creation, so their first cut sets the clock.
   const bool has_own_clock = std::ranges::none_of(of.inputs, &input_topic::is_view);
-  return {.read = of.begins, .clock_us = has_own_clock ? of.created_ms * 1000 : 0, .caught_up_ms = of.created_ms};
+  progress out{.read = of.begins, .clock_us = has_own_clock ? of.created_ms * 1000 : 0, .caught_up_ms = of.created_ms};
+  for (const input_topic& input : of.inputs) out.record_counts[input.name] = 0;
+  return out;
 }
 
 bool reads_events_by_name(const definition& of) {

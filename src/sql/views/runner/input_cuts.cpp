@@ -17,8 +17,6 @@ constexpr std::int64_t earlier_cuts_max = 200;
 constexpr std::int64_t disagreement_max_ms = 30;
 constexpr std::int64_t tick_interval_min_ms = 100;
 constexpr std::int64_t tick_interval_max_ms = 1000;
-/// Records that no connector completes for this long come from another program.
-constexpr std::int64_t open_transaction_max_ms = 600'000;
 
 }  // namespace
 
@@ -94,6 +92,10 @@ void input_cuts::add_capture(received_cut one) {
   }
   const auto name = std::find(names_.begin() + static_cast<std::ptrdiff_t>(view_count_), names_.end(), one.key);
   const auto input = static_cast<std::size_t>(name - names_.begin());
+  if (one.cut.read.empty()) {
+    if (name != names_.end()) remove(input);
+    return;
+  }
   if (name == names_.end()) {
     names_.push_back(one.key);
     histories_.emplace_back();
@@ -127,14 +129,19 @@ result<void> input_cuts::check_ends(const positions& ends, std::int64_t time_ms)
   if (needs_ends_) add(0, {.read = ends, .caught_up_ms = time_ms, .written_ms = time_ms});
   MOLDAU_TRY_ASSIGN(auto captured, captures_.look_for_topic());
   for (received_cut& one : captured) add_capture(std::move(one));
-  for (std::size_t i = names_.size(); i-- > view_count_;) {
-    if (!is_ahead(ends, histories_[i].back().read)) continue;
-    if (time_ms - open_since_ms_.try_emplace(names_[i], time_ms).first->second <= open_transaction_max_ms) continue;
-    options_.warn(
-        fmt::format("the connector '{}' hasn't finished a transaction for ten minutes, so its topics are "
-                    "read without waiting for it",
-                    names_[i]));
-    remove(i);
+  for (std::size_t i = view_count_; i < names_.size(); ++i) {
+    if (is_ahead(ends, histories_[i].back().read)) open_since_ms_.try_emplace(names_[i], time_ms);
+  }
+  return {};
+}
+
+std::string input_cuts::describe_wait() const {
+  for (const auto& [connector, since_ms] : open_since_ms_) {
+    if (options_.wall_ms() - since_ms < silent_wait_max_ms) continue;
+    return fmt::format(
+        "the view waits until the connector '{0}' has finished a transaction or a snapshot. If that connector is gone "
+        "for good, run: echo | moldau produce {1} --key '{0}' --null",
+        connector, values::capture_commits_topic);
   }
   return {};
 }

@@ -16,6 +16,8 @@ namespace moldau::views {
 /// A view's topic isn't compacted for this long, so it still has all rows of a younger commit.
 inline constexpr std::int64_t compaction_lag_min_ms = 600'000;
 
+/// A view says why it waits for an input's transaction after this time.
+inline constexpr std::int64_t silent_wait_max_ms = 10'000;
 /// The loop stops with this code when an input view without a key has written all of its rows anew.
 inline constexpr errc input_replaced_code = errc::log_truncated;
 
@@ -48,6 +50,8 @@ class input_cuts {
   [[nodiscard]] bool needs_ends() const { return needs_ends_; }
   /// The inputs had these ends at this time.
   [[nodiscard]] result<void> check_ends(const positions& ends, std::int64_t time_ms);
+  /// A sentence if a connector's records have long been waiting for the end of their transaction; otherwise empty.
+  [[nodiscard]] std::string describe_wait() const;
   /// The view has read all records that existed at this time.
   void note_caught_up(std::int64_t time_ms);
 

@@ -9,6 +9,8 @@
 
 #include "sql/query/read_context.hpp"
 
+#include "sql/views/runner/cut_follower.hpp"
+
 namespace moldau::views {
 namespace {
 
@@ -64,6 +66,7 @@ result<void> input_reader::start(client::consumer_options options) {
   options.allow_auto_create_topics = false;
   options.isolation = client::isolation::read_committed;
   options.offset_reset = client::offset_reset::none;
+  if (select(progress_.read).size() == 1) lengthen_fetch_wait(options);
   MOLDAU_TRY_ASSIGN(consumer_, client::consumer::make(std::move(options)));
   MOLDAU_TRY(find_ends());
   return {};
@@ -80,7 +83,7 @@ result<std::vector<topic_partition>> input_reader::check_topics() {
   return out;
 }
 
-result<positions> input_reader::find_ends() {
+result<positions> input_reader::find_ends(client::isolation level) {
   MOLDAU_TRY_ASSIGN(const auto partitions, check_topics());
   if (partitions.size() > assigned_) {
     positions starts;
@@ -92,7 +95,7 @@ result<positions> input_reader::find_ends() {
     queue_.clear();
     queued_bytes_ = 0;
   }
-  return list_offsets(admin_, partitions, client::offset_spec::latest(), client::isolation::read_committed);
+  return list_offsets(admin_, partitions, client::offset_spec::latest(), level);
 }
 
 result<void> input_reader::fetch(std::chrono::milliseconds timeout, const positions& limits) {

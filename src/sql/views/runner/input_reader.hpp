@@ -35,6 +35,7 @@ class input_reader {
 
   /// `needs_tombstones`: an input of this topic is `latest` or `lookup`.
   void add_topic(const input_topic& topic, bool needs_tombstones);
+  [[nodiscard]] bool empty() const { return topics_.empty(); }
   [[nodiscard]] result<void> start(client::consumer_options options);
 
   // Records from a partition's limit on stay queued. A partition without a limit is free.
@@ -53,7 +54,7 @@ class input_reader {
   // The remaining calls need all taken records to be processed.
 
   /// Also starts to read added partitions.
-  [[nodiscard]] result<positions> find_ends();
+  [[nodiscard]] result<positions> find_ends(client::isolation level = client::isolation::read_committed);
   /// Moves the positions past markers and aborted records, but not past `ends`, which are of this reader's partitions.
   [[nodiscard]] result<bool> has_reached(const positions& ends);
 

@@ -3,11 +3,15 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <array>
+#include <ranges>
 
 #include "sql/query/enum_labels.hpp"
 #include "sql/query/partition_reader.hpp"
+#include "sql/query/topic_table.hpp"
 #include "sql/query/view_status.hpp"
 #include "sql/views/lineage.hpp"
+#include "sql/views/runner/capture_follower.hpp"
 #include "sql/views/runner/cut.hpp"
 #include "sql/views/runner/input_windows.hpp"
 #include "sql/views/runner/query_spelling.hpp"
@@ -35,6 +39,58 @@ result<bool> has_gap(sql::read_context& context, const sql::offset_range& range)
     if (record == nullptr || record->offset != next) return true;
   }
   return false;
+}
+
+/// Whether the topic still has as many records as the view has read from it. A view of moldau 0.8 has no count.
+result<bool> has_all_records(sql::read_context& context, const stored_view& view, const positions& begins) {
+  const auto known = view.progress.record_counts.find(begins.begin()->first.topic);
+  if (known == view.progress.record_counts.end()) return false;
+  std::int64_t count = 0;
+  for (const auto& [partition, begin] : begins) {
+    const sql::offset_range range{partition, std::max(begin, position_in(view.definition.begins, partition)),
+                                  position_in(view.progress.read, partition)};
+    MOLDAU_TRY(sql::for_each_record(context, range, [&](const record_view&) -> result<void> {
+      ++count;
+      return {};
+    }));
+  }
+  return count == known->second;
+}
+
+/// Whether the table has a row whose last update lacks a large value that the view reads, and no record with it.
+result<bool> lacks_large_values(sql::read_context& context, client::admin& admin, const definition& of,
+                                std::size_t index, const positions& begins) {
+  const sql::topic_layout& layout = *of.inputs[index].layout;
+  std::vector<std::size_t> columns = of.plan.inputs[index].columns;
+  std::erase_if(columns, [&](std::size_t one) {
+    using enum sql::type_kind;
+    return layout.sources[one] != sql::column_source::field ||
+           !std::ranges::contains(std::array{text, json, bytes, list, map, structure}, layout.columns[one].kind);
+  });
+  if (columns.empty()) return false;
+  const std::vector<topic_partition> partitions(std::from_range, std::views::keys(begins));
+  MOLDAU_TRY_ASSIGN(const positions ends,
+                    list_offsets(admin, partitions, client::offset_spec::latest(), client::isolation::read_committed));
+  // The scan ends before the context does.
+  sql::topic_table::definition table{.context = {std::shared_ptr<void>(), &context},
+                                     .layout = of.inputs[index].layout,
+                                     .request = {.name = of.inputs[index].name, .view = sql::table_view::latest}};
+  for (const auto& [partition, begin] : begins) table.ranges.push_back({partition, begin, ends.at(partition)});
+  // The rebuild reports the faults of other records itself.
+  const auto ignore_fault = [](const error& why) -> result<bool> {
+    if (why.code == errc::invalid_record || why.code == errc::invalid_request) return false;
+    return std::unexpected(why);
+  };
+  const auto scan = sql::topic_table(std::move(table)).scan(std::move(columns), {});
+  if (!scan) return ignore_fault(scan.error());
+  constexpr std::size_t batch_rows = 2048;
+  for (const auto reader = (*scan)->add_reader();;) {
+    const auto rows = reader->read(batch_rows);
+    if (rows && rows->front().size() == 0) return false;
+    if (rows) continue;
+    if (rows.error().message.starts_with(sql::missing_large_value_text)) return true;
+    if (rows.error().code != errc::invalid_record) return ignore_fault(rows.error());
+  }
 }
 
 /// The offset from which the partition's records may still matter to the view. Timestamps needn't rise with offsets,
@@ -70,19 +126,25 @@ result<std::string> find_input_loss(sql::read_context& context, client::admin& a
       const positions begins,
       list_offsets(admin, list_partitions(*topic), client::offset_spec::earliest(), client::isolation::read_committed));
   MOLDAU_TRY_ASSIGN(const auto configs, read_topic_configs(admin, input.name));
-  // Compaction keeps all that `latest` and `lookup` need.
-  const bool may_have_gaps =
-      before.definition.plan.inputs[index].mode == input_mode::records && tombstone_retention_ms(configs);
+  const bool is_table = before.definition.plan.inputs[index].mode != input_mode::records;
+  // Compaction keeps all that `latest` and `lookup` need, except for PostgreSQL's large values.
+  const bool may_have_gaps = tombstone_retention_ms(configs) && (!is_table || is_captured(*input.layout));
+  bool has_gaps = false;
   for (const auto& [partition, begin] : begins) {
     const sql::offset_range counted{partition, find_needed_begin(before, partition, now_ms),
                                     position_in(before.progress.read, partition)};
     if (counted.size() == 0) continue;
     if (begin > counted.begin) return fmt::format("retention has removed records of '{}' that it has read", input.name);
-    if (!may_have_gaps) continue;
-    MOLDAU_TRY_ASSIGN(const bool is_incomplete, has_gap(context, counted));
-    if (is_incomplete) return fmt::format("compaction may have removed records of '{}' that it has read", input.name);
+    if (!may_have_gaps || has_gaps) continue;
+    MOLDAU_TRY_ASSIGN(has_gaps, has_gap(context, counted));
   }
-  return "";
+  if (!has_gaps) return "";
+  if (is_table) {
+    MOLDAU_TRY_ASSIGN(const bool is_lacking, lacks_large_values(context, admin, before.definition, index, begins));
+    return is_lacking ? fmt::format("compaction has removed large values of '{}' that it has read", input.name) : "";
+  }
+  MOLDAU_TRY_ASSIGN(const bool is_complete, has_all_records(context, before, begins));
+  return is_complete ? "" : fmt::format("compaction may have removed records of '{}' that it has read", input.name);
 }
 
 result<void> check_cycle(sql::read_context& context, client::admin& admin, const std::string& view,

@@ -9,6 +9,8 @@ namespace moldau::views {
 namespace {
 
 constexpr std::int64_t check_interval_ms = 1000;
+/// For a view that learns the time from its input views, while none of them changes.
+constexpr std::int64_t quiet_check_interval_ms = 5000;
 constexpr std::int64_t cut_interval_min_ms = 50;
 constexpr std::int64_t busy_wait_ms = 15;
 constexpr std::int64_t idle_wait_ms = 100;
@@ -54,7 +56,9 @@ result<void> timeline::gather(std::int64_t commit_ms, bool has_uncommitted) {
       return {};
     } else if (!streams_.has_records(limits)) {
       if (has_waited) return {};
-      if (!has_uncommitted) until_ms = free_target_ ? began_ms + idle_wait_ms : next_check_ms_;
+      if (!has_uncommitted)
+        until_ms =
+            free_target_ ? began_ms + idle_wait_ms : std::min(next_check_ms_, began_ms + (2 * check_interval_ms));
     }
     if (has_waited && (options_.steady_ms() >= until_ms || streams_.has_full_step() || options_.stop.stop_requested()))
       return {};
@@ -89,6 +93,7 @@ result<bool> timeline::follow_inputs() {
   if (!chosen || chosen == cut_) return has_tick;
   if (!cut_ || chosen->read != cut_->read) {
     next_cut_ms_ = options_.steady_ms() + cut_interval_min_ms;
+    next_check_ms_ = std::min(next_check_ms_, options_.steady_ms() + check_interval_ms);
     busy_until_ms_ = options_.steady_ms() + busy_period_ms;
   }
   cut_ = std::move(chosen);
@@ -148,7 +153,12 @@ result<void> timeline::check_ends() {
   ticks_.look_for_topic();
   const bool has_clock = (has_free_partitions_ || inputs_.has_captured_topics()) &&
                          (view_.plan.uses_clock || (cut_ && cut_->clock_us != 0));
-  const std::int64_t interval_ms = inputs_.needs_ends() ? idle_wait_ms : has_clock ? clock_step_ms : check_interval_ms;
+  const bool is_quiet = !has_free_partitions_ && !inputs_.has_captured_topics() && cut_ && cut_->clock_us == 0 &&
+                        !view_.plan.uses_clock && options_.steady_ms() >= busy_until_ms_;
+  const std::int64_t interval_ms = inputs_.needs_ends() ? idle_wait_ms
+                                   : has_clock          ? clock_step_ms
+                                   : is_quiet           ? quiet_check_interval_ms
+                                                        : check_interval_ms;
   // All views check just after the same steps of the clock.
   next_check_ms_ = options_.steady_ms() + interval_ms - (options_.wall_ms() % interval_ms) + 1;
   return {};

@@ -29,6 +29,7 @@ class timeline {
   [[nodiscard]] bool is_check_due() const { return options_.steady_ms() >= next_check_ms_; }
   /// Lists the inputs' ends. The clock moves to the present time once the view has reached them.
   [[nodiscard]] result<void> check_ends();
+  [[nodiscard]] std::string describe_wait() const { return inputs_.describe_wait(); }
   /// The clock for the first step of a new view. Nothing until its inputs have a cut.
   [[nodiscard]] std::optional<std::int64_t> find_first_clock_us() const;
   /// Returns the clock to move to, or nothing if the view is still between two cuts. Call `arrive` after that move.

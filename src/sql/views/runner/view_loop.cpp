@@ -22,6 +22,8 @@ constexpr std::int64_t partial_commit_interval_ms = 5000;
 constexpr std::size_t unsent_bytes_max = std::size_t{32} << 20U;
 /// The clocks of two workers may differ by this much.
 constexpr std::int64_t clock_skew_max_ms = 60'000;
+/// A view without a step for this long closes its SQL engine.
+constexpr std::int64_t engine_idle_max_ms = 30'000;
 
 bool needs_smaller_step(const error& why) {
   return why.code == errc::invalid_record || why.code == errc::message_too_large;
@@ -65,13 +67,15 @@ class view_loop {
       MOLDAU_TRY(timeline_.gather(next_commit_ms_, has_uncommitted() && timeline_.is_consistent()));
       MOLDAU_TRY(take_first_step());
       if (const std::vector<record_slice> slices = streams_.take(timeline_.find_limits()); !slices.empty()) {
-        MOLDAU_TRY(read_lookups());
+        MOLDAU_TRY(read_lookups_for(slices));
         MOLDAU_TRY(process(slices));
       }
       if (timeline_.is_check_due()) MOLDAU_TRY(check_inputs());
       MOLDAU_TRY(advance());
       MOLDAU_TRY(commit_if_due());
       announce();
+      if (!options_.name.empty() && options_.steady_ms() - last_step_ms_ > engine_idle_max_ms)
+        operators_.close_engine();
     }
     return {};
   }
@@ -91,7 +95,7 @@ class view_loop {
     MOLDAU_TRY(streams_.start(options_.consumer));
     MOLDAU_TRY(timeline_.start());
     needs_first_step_ = !progress_.is_loaded;
-    MOLDAU_TRY(read_lookups());
+    MOLDAU_TRY(read_lookups(client::isolation::read_committed));
     return take_first_step();
   }
 
@@ -103,16 +107,43 @@ class view_loop {
     return move_clock(progress_.clock_us != 0 ? progress_.clock_us : *clock_us);
   }
 
-  /// A record then finds every row that was in a lookup table before that record was written, unless an open
-  /// transaction hides that row.
-  result<void> read_lookups() {
-    MOLDAU_TRY_ASSIGN(const positions ends, lookups_.find_ends());
-    while (true) {
+  /// Each record then finds every row that was in a lookup table before that record was committed. Such a row may lie
+  /// behind another producer's open transaction, or its own marker may be late. So the view waits for those.
+  result<void> read_lookups_for(std::span<const record_slice> slices) {
+    const auto is_covered = [&](const record_slice& slice) {
+      return slice.records.back().offset < position_in(looked_up_, slice.partition());
+    };
+    if (lookups_.empty() || std::ranges::all_of(slices, is_covered)) return {};
+    MOLDAU_TRY(read_lookups(client::isolation::read_uncommitted));
+    // A backlog waits only once.
+    for (const record_slice& slice : slices) looked_up_[slice.partition()] = slice.batch.last_stable_offset();
+    return {};
+  }
+
+  result<void> read_lookups(client::isolation level) {
+    MOLDAU_TRY_ASSIGN(const positions ends, lookups_.find_ends(level));
+    for (std::int64_t moved_ms = options_.steady_ms();;) {
       MOLDAU_TRY_ASSIGN(const bool is_reached, lookups_.has_reached(ends));
       if (is_reached) return {};
       MOLDAU_TRY(lookups_.fetch(std::chrono::milliseconds(commit_interval_ms), {}));
-      MOLDAU_TRY(process(lookups_.take({})));
+      const std::vector<record_slice> slices = lookups_.take({});
+      MOLDAU_TRY(process(slices));
+      if (!slices.empty()) moved_ms = options_.steady_ms();
+      if (level == client::isolation::read_committed || options_.steady_ms() - moved_ms < silent_wait_max_ms) continue;
+      const auto open =
+          std::ranges::find_if(ends, [&](const auto& end) { return progress_.read.at(end.first) < end.second; });
+      if (open == ends.end()) continue;
+      note_wait(
+          fmt::format("the view waits until an open transaction in {} ends, because it may hide rows from lookup()",
+                      sql::describe_partition(open->first)));
     }
+  }
+
+  void note_wait(std::string cause) {
+    if (cause == wait_cause_) return;
+    wait_cause_ = std::move(cause);
+    output_.note_wait(wait_cause_);
+    if (!wait_cause_.empty()) options_.warn(wait_cause_);
   }
 
   result<void> check_inputs() {
@@ -125,8 +156,10 @@ class view_loop {
                        "REPLACE MATERIALIZED VIEW",
                        ahead_ms / 1000)});
     }
-    MOLDAU_TRY(read_lookups());
-    return timeline_.check_ends();
+    MOLDAU_TRY(read_lookups(client::isolation::read_committed));
+    MOLDAU_TRY(timeline_.check_ends());
+    note_wait(timeline_.describe_wait());
+    return {};
   }
 
   result<void> advance() {
@@ -142,6 +175,7 @@ class view_loop {
   }
 
   result<void> move_clock(std::int64_t to_us) {
+    last_step_ms_ = options_.steady_ms();
     auto changes = operators_.step({}, to_us);
     if (changes) {
       progress_.clock_us = to_us;
@@ -196,6 +230,7 @@ class view_loop {
   result<void> step(std::span<step_record> records) {
     if (records.empty()) return commit_if_due();
     const auto inputs = decoder_.changes().subspan(records.front().begin, records.back().end - records.front().begin);
+    last_step_ms_ = options_.steady_ms();
     auto changes = operators_.step(inputs, progress_.clock_us);
     if (changes) return finish_step(records, *std::move(changes));
     if (!needs_smaller_step(changes.error())) return std::unexpected(changes.error());
@@ -217,7 +252,7 @@ class view_loop {
 
   result<void> finish_step(std::span<const step_record> records, std::vector<result_change> changes) {
     const std::int64_t future_ms = options_.wall_ms() + timestamp_lead_max_ms;
-    for (std::size_t i = 0; i < records.size(); ++i) {
+    for (std::size_t i = 0, first = 0; i < records.size(); ++i) {
       const step_record& one = records[i];
       // A record from the future stays in a window for longer.
       if (one.record->timestamp_ms > future_ms)
@@ -228,6 +263,9 @@ class view_loop {
       }
       if (i + 1 < records.size() && records[i + 1].batch == one.batch) continue;
       progress_.read.at({one.batch->topic(), one.batch->partition()}) = one.record->offset + 1;
+      const std::size_t count = i + 1 - std::exchange(first, i + 1);
+      if (const auto known = progress_.record_counts.find(one.batch->topic()); known != progress_.record_counts.end())
+        known->second += static_cast<std::int64_t>(count);
     }
     records_read_ += records.size();
     MOLDAU_TRY(write(std::move(changes)));
@@ -304,7 +342,10 @@ class view_loop {
   input_reader streams_;
   /// The topics that are only looked up.
   input_reader lookups_;
+  /// For each other partition: the lookup tables have all rows that the records before this offset need.
+  positions looked_up_;
   timeline timeline_;
+  std::string wait_cause_;
   cut announced_;
   std::set<std::string> truncated_topics_;
   /// With `holds_changes`: each key's last change since the commit.
@@ -315,6 +356,7 @@ class view_loop {
   std::uint64_t records_read_ = 0;
   std::int64_t next_commit_ms_ = 0;
   std::int64_t partial_commit_ms_ = 0;
+  std::int64_t last_step_ms_ = options_.steady_ms();
 };
 
 }  // namespace
