@@ -7,6 +7,7 @@
 
 #include "core/values/copy_marks.hpp"
 #include "core/values/json.hpp"
+#include "core/values/logical_types.hpp"
 #include "sql/records/json_types.hpp"
 
 namespace moldau::records {
@@ -62,6 +63,12 @@ void apply_view_types(const record_view& record, bool is_key, connect::typed_val
   if (!last_types) return;
   const connect::schema& type = is_key ? last_types->key : last_types->value;
   if (!type) return;
+  // A view writes its dates and times as text, so a number there is another program's.
+  for (std::size_t i = 0; i < std::min(type.field_count(), json.value.map_size()); ++i) {
+    if (json.value.map_value(i).kind() != connect::value_kind::int64) continue;
+    const values::logical_kind kind = values::logical_type_of(type.field_type(i)).kind;
+    if (kind >= values::logical_kind::date && kind <= values::logical_kind::duration) return;
+  }
   if (auto typed = apply_json_type(type, json.value)) json = {type, *std::move(typed)};
 }
 
