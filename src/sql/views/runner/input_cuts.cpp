@@ -130,7 +130,13 @@ result<void> input_cuts::check_ends(const positions& ends, std::int64_t time_ms)
   MOLDAU_TRY_ASSIGN(auto captured, captures_.look_for_topic());
   for (received_cut& one : captured) add_capture(std::move(one));
   for (std::size_t i = view_count_; i < names_.size(); ++i) {
-    if (is_ahead(ends, histories_[i].back().read)) open_since_ms_.try_emplace(names_[i], time_ms);
+    cut& last = histories_[i].back();
+    if (is_ahead(ends, last.read)) {
+      open_since_ms_.try_emplace(names_[i], time_ms);
+    } else {
+      // `note_caught_up` can't tell this while an input view's clock waits for it.
+      last.caught_up_ms = std::max(last.caught_up_ms, time_ms);
+    }
   }
   return {};
 }
