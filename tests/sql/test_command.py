@@ -230,7 +230,15 @@ class Command(SqlTest):
             ],
         )
         self.assertEqual(self.rows("SELECT id, note, _operation FROM latest('captured')"), [(2, "new", "update")])
-        self.send("captured", [change("u", "2", {"id": 2, "note": "__debezium_unavailable_value"})])
+        left_out = "__debezium_unavailable_value"
+        self.send("captured", [change("c", "5", {"id": 5, "note": "five", "tags": ["a"]}),
+                               change("u", "2", {"id": 2, "note": left_out, "tags": ["b"]}),
+                               change("u", "5", {"id": 5, "note": "later", "tags": [left_out]}),
+                               change("u", "5", {"id": 5, "note": left_out, "tags": [left_out]})])
+        self.assertEqual(self.rows("SELECT id, note, tags FROM captured ORDER BY id"),
+                         [(2, "new", ["b"]), (5, "later", ["a"])])
+        # The row's earlier value was deleted with it.
+        self.send("captured", [change("u", "3", {"id": 3, "note": left_out})])
         self.assertIn("REPLICA IDENTITY FULL", self.refusal("FROM latest('captured')"))
         self.send("captured", ['{"id": 4}'])
         self.assertIn("needs a key", self.refusal("SELECT id FROM latest('captured')"))
@@ -249,7 +257,7 @@ class Command(SqlTest):
             ("[jsonb_exists(_value, 'doc'), jsonb_exists(_value, 'a')]", [True, False]),
             ("jsonb_build_object('n', 1, 'all', jsonb_build_array(to_jsonb('x'), 2))", {"n": 1, "all": ["x", 2]}),
             ("initcap('žOFIE o''brien-x 1st')", "Žofie O'Brien-X 1st"),
-            ("[json_agg(_offset), jsonb_agg(doc.a[1])]", [[0], [1]]),
+            ("""[json_agg(_offset), jsonb_agg(doc.a[1] ORDER BY "at") FILTER (WHERE true)]""", [[0], [1]]),
             ("""jsonb_array_elements_text('["only"]')""", "only"),
         ]:
             with self.subTest(expression):

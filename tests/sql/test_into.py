@@ -29,7 +29,8 @@ class Into(SqlTest):
         self.tool("topic", "create", "history", "-c", "retention.ms=86400000")
         self.sql("--into", "history", "SELECT now() AS _timestamp, 1 AS n")
         query = "SELECT now() - INTERVAL 30 DAY AS _timestamp, 2 AS n"
-        (advice,) = re.findall("(?s)older than the retention.*run 'moldau (.*)'", self.sql("--into", "history", query, code=1)[1])
+        refusal = self.sql("--into", "history", query, code=1)[1]
+        (advice,) = re.findall("(?s)older than the retention.*run 'moldau (.*)'", refusal)
         self.assertEqual(self.rows("SELECT n FROM history"), [(1,)])
         self.tool(*advice.split())
         self.sql("--into", "history", query)

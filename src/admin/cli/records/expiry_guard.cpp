@@ -8,12 +8,22 @@
 #include "admin/cli/text/timestamps.hpp"
 #include "connect/retention.hpp"
 #include "moldau/client/admin.hpp"
+#include "moldau/client/consumer.hpp"
 
 namespace moldau::cli {
 namespace {
 
 /// Kafka's default.
 constexpr std::int64_t usual_retention_ms = 604'800'000;
+
+/// Has the brokers create the topic as its first record would. A producer can't ask for that without sending.
+result<void> auto_create_topic(const context& in, const std::string& topic) {
+  MOLDAU_TRY_ASSIGN(const auto properties, in.client_properties());
+  MOLDAU_TRY_ASSIGN(auto options, client::producer_options::from_properties(properties));
+  MOLDAU_TRY_ASSIGN(auto probe,
+                    client::consumer::make({.client = std::move(options.client), .allow_auto_create_topics = true}));
+  return probe.assign(std::vector<topic_partition>{{topic, partition_id(0)}}).get();
+}
 
 result<std::int64_t> read_retention_ms(const context& in, const std::string& topic) {
   MOLDAU_TRY_ASSIGN(const auto properties, in.client_properties());
@@ -37,7 +47,10 @@ result<std::int64_t> read_retention_ms(const context& in, const std::string& top
 result<void> expiry_guard::check(client::producer& writer, std::int64_t timestamp_ms) {
   if (!retention_ms_) {
     // A new topic has settings only once it is created.
-    MOLDAU_TRY(writer.partitions_of(topic_).get());
+    if (const auto known = writer.partitions_of(topic_).get(); !known) {
+      if (known.error().code != errc::unknown_topic_or_partition) return std::unexpected(known.error());
+      MOLDAU_TRY(auto_create_topic(in_, topic_));
+    }
     const auto found = read_retention_ms(in_, topic_);
     is_retention_hidden_ = !found && found.error().code == errc::topic_authorization_failed;
     if (!is_retention_hidden_) MOLDAU_TRY(found);
