@@ -31,6 +31,7 @@ SEEDS = {
     "compaction": Goal(0.04, STORAGE, 3000),
     "disks": Goal(1.16, f"src/server/storage src/server/balance {REPLICATION}", 500),
     "overload": Goal(1.0, f"src/server/storage {REPLICATION} src/server/broker/handlers", 300),
+    "handovers": Goal(1.0, f"src/server/metadata {REPLICATION} src/server/broker/handlers", 300),
     "three_brokers": Goal(0.2, REPLICATION, 2000),
     "five_brokers": Goal(0.3, REPLICATION, 1500),
     "absences": Goal(0.21, f"src/server/storage {REPLICATION}", 1500),

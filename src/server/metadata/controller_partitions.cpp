@@ -76,9 +76,15 @@ void controller::change_leaders(const broker_change& change, const std::function
                                 record_list& out) const {
   const broker_id concerns = change.removed != no_broker ? change.removed : change.unclean;
   index_.any(concerns, latest_, [&](const topic& t, const partition& p) {
-    if (concerned(p)) {
-      if (auto record = change_of_partition(t.id, t, p, change).build()) out.push_back(*std::move(record));
+    if (!concerned(p)) return false;
+    partition_change next = change_of_partition(t.id, t, p, change);
+    if (p.leader == change.removed && next.election != election::unclean) {
+      // An eligible replica that has restarted first waits for this leader to return too (`elect_for_leaderless`).
+      next.acceptable = [&, is_up = std::move(next.acceptable)](broker_id id) {
+        return is_up(id) && (has_replica(p.isr, id) || !sessions_.at(id).has_listed_incarnations);
+      };
     }
+    if (auto record = next.build()) out.push_back(*std::move(record));
     return false;
   });
 }

@@ -90,6 +90,7 @@ result<void> controller::cancel_reassignment(const topic& t, const partition& p,
   const std::vector<broker_id> original = replica_set::of(p).original();
   if (original.empty()) return refuse("all of its replicas are new");
   next.replicas = replica_set{.replicas = original};
+  if (p.is_handing_over) next.successor = no_broker;
   next.isr = without_replicas(p.isr, p.adding_replicas);
   const bool relies_on_new = std::ranges::any_of(p.adding_replicas, [&](broker_id id) { return is_relied_on(p, id); });
   const std::size_t needed = in_sync_needed(next.min_insync_replicas, p);

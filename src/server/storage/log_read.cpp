@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "server/storage/batch_walk.hpp"
 #include "server/storage/disk_scheduler.hpp"
 #include "server/storage/locate.hpp"
 #include "server/storage/log.hpp"
@@ -39,6 +40,8 @@ struct loaded_range {
   bool is_verified = false;
   /// Not empty if the range has been cut before a damaged batch.
   std::string_view fault;
+  /// A verified range begins above the offset that was asked for.
+  bool follows_gap = false;
 };
 
 /// The whole segment counts, because the kernel reads ahead of every read. Blocks.
@@ -67,6 +70,8 @@ result<loaded_range> load_and_verify(rt::file_system& files, const locate_reques
     return fail(errc::corrupt_message, std::string(checked.fault));
   out.range->size = checked.sound_bytes;
   out.fault = checked.fault;
+  MOLDAU_TRY_ASSIGN(const auto first, read_batch_info(*range.source, access::blocking, range.position, request.limit));
+  out.follows_gap = first && first->base > request.from;
   return out;
 }
 
@@ -186,6 +191,10 @@ rt::task<result<read_result>> log::read(read_options asked) {
       co_return std::unexpected<error>(read_failure(world_, found.error()));
     }
     if (!found->fault.empty()) report_damage(options.from, found->fault);
+    // The search has passed a batch whose base offset is too low.
+    if (found->follows_gap && damaged_near_ && !options_.cleanup_compact) {
+      co_return fail(errc::corrupt_message, "a batch's offset is wrong");
+    }
     note_loaded(*in, *found, request.limit);
     read_result out;
     if (auto& range = found->range) {

@@ -6,6 +6,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -117,6 +118,38 @@ TEST_F(SlowNode, ACrawlingDiskReturnsToAPartitionThatNeedsIt) {
   for (steady_writer& one : writers) one.finish();
   brokers.at(2).host().kill();
   EXPECT_TRUE(brokers.live_until([&] { return std::ranges::contains(state("followed").isr, broker_id(1)); }, 3min));
+}
+
+TEST_F(SlowNode, ACancelledMoveEndsItsHandover) {
+  create("t", {0, 1, 2});
+  const steady_writer& writer = write({.topic = "t", .record_bytes = 100'000});
+  set_bandwidth(1, 1'000'000);
+  brokers.live(4s);
+  ASSERT_EQ(admin.perform(admin.reassign({"t", partition_id(0)}, std::vector<std::size_t>{1, 2})), errc::none);
+  ASSERT_TRUE(state("t").is_handing_over);
+  ASSERT_EQ(admin.perform(admin.reassign({"t", partition_id(0)}, std::nullopt)), errc::none);
+  EXPECT_FALSE(state("t").is_handing_over);
+  EXPECT_EQ(state("t").leader, broker_id(1));
+  const std::size_t before = writer.acknowledgements().size();
+  EXPECT_TRUE(brokers.live_until([&] { return writer.acknowledgements().size() > before; }, 2s));
+}
+
+TEST_F(SlowNode, TheLastLeaderOfAStoppedClusterMayStartLate) {
+  create("t", {0, 1, 2});
+  steady_writer& writer = write({.topic = "t"});
+  for (std::size_t node = 0; node < 3; ++node) {
+    brokers.live(2s);
+    brokers.at(node).stop();
+    ASSERT_TRUE(brokers.live_until([&] { return !brokers.at(node).host().running(); }, 1min));
+  }
+  brokers.at(0).restart();
+  brokers.at(1).restart();
+  brokers.live(12s);
+  brokers.revive();
+  ASSERT_TRUE(brokers.all_ready());
+  const std::size_t before = writer.acknowledgements().size();
+  EXPECT_TRUE(brokers.live_until([&] { return writer.acknowledgements().size() > before; }, 1min));
+  writer.finish();
 }
 
 TEST_F(SlowNode, AnElectionOfAStuckFollowerIsRefusedAndWritesGoOn) {

@@ -20,13 +20,13 @@ using wire::protocol::elect_leaders_response;
 constexpr std::int32_t election_wait_ms_max = 25'000;
 constexpr std::int32_t election_wait_ms_min = 1'000;
 
-/// Responds when the leaders have handed over, or refused to (metadata/handover.hpp).
+/// Responds when the leaders have handed over, or refused to (metadata/handover.hpp), but before the client gives up.
 class election_steps final : public controller_request {
  public:
   election_steps(const elect_leaders_request& message, rt::time_point received)
       : message_(message),
         deadline_(received + std::chrono::milliseconds(
-                                 std::clamp(message.timeout_ms, election_wait_ms_min, election_wait_ms_max))) {}
+                                 std::clamp(message.timeout_ms / 5 * 4, election_wait_ms_min, election_wait_ms_max))) {}
 
   result<void> act(metadata_service& metadata, std::int16_t /*version*/) override {
     const metadata::image* latest = nullptr;
@@ -52,8 +52,8 @@ class election_steps final : public controller_request {
         outcome->error_code = errc::unknown_topic_or_partition;
       } else if (partition->is_handing_over) {
         if (now < deadline_) return false;
-        outcome->error_code = errc::request_timed_out;
-        outcome->error_message = "The leader is still waiting for the preferred replica to catch up.";
+        outcome->error_code = errc::preferred_leader_not_available;
+        outcome->error_message = "The preferred replica lacks acknowledged records. It leads if it catches up soon.";
       } else if (partition->leader != partition->replicas.front()) {
         outcome->error_code = errc::preferred_leader_not_available;
         outcome->error_message = "The preferred replica lacks acknowledged records. Try again when it has caught up.";

@@ -526,6 +526,9 @@ rt::task<void> fetch_call::read(shard& there, fetched_partition& one, std::uint6
       // set its own copy aside.
       if (!is_from_follower() && partition->state().in_sync.size() > 1) one.error = errc::not_leader_or_follower;
     }
+    // A repair may have emptied the log during the read. OFFSET_OUT_OF_RANGE would make a consumer skip or repeat
+    // records.
+    if (auto known = check(*partition, one.current_leader_epoch); !known) one.error = known.error().code;
     co_return;
   }
   one.records = *std::move(records);

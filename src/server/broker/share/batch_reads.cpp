@@ -54,6 +54,7 @@ rt::task<result<std::vector<shared_bytes>>> read_batches(shard& at, replica::par
                                 .min_one_batch = false,
                                 .upper_bound = std::min(wanted.wanted_end, wanted.readable_end)};
   for (int step = 0; step < 2 && out.empty(); ++step) {
+    options.verifies = true;
     if (partition.is_remote(options.from)) {
       MOLDAU_CO_TRY_ASSIGN(const auto remote, co_await read_remote_records(at, partition, options));
       for (const rt::chunk& one : remote.chunks) MOLDAU_CO_TRY(split_batches(std::get<shared_bytes>(one), out));

@@ -163,6 +163,16 @@ TEST_F(Repair, AConsumerGetsOnlyTheBatchesBeforeTheDamage) {
   }
 }
 
+TEST_F(Repair, AConsumerDoesNotSkipABatchWhoseOffsetIsTooLow) {
+  const std::string path = std::ranges::min(files_with(".log"));
+  std::string damaged = *rig.host.disk().content_of(path);
+  damaged.at((3 * batches.front().size()) + 7) = 1;
+  rig.host.disk().put(path, as_bytes(damaged));
+  ASSERT_TRUE(rig.open());
+  EXPECT_EQ(consume(0).value_or("").size(), 3 * batches.front().size());
+  EXPECT_FALSE(consume(3));
+}
+
 TEST_F(Repair, AConsumerWaitsForNoCheckOfBytesThatThisProcessWrote) {
   ASSERT_TRUE(rig.open());
   const auto is_served_at_once = [&](int from) {
