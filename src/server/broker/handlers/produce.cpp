@@ -129,8 +129,11 @@ rt::task<void> await_followers(shard& there, const pooled_vector<entry*>& entrie
   while (std::ranges::any_of(entries, has_lagging_follower)) co_await there.world().sleep_for(check_interval);
 }
 
-/// Runs on the partition's core. Its refusal is sent only when the lead has moved, so that the client's first retry
-/// finds the successor.
+/// A refusal waits this long for the lead to move, so that the client's first retry finds the successor. The
+/// connection's other partitions wait with it.
+constexpr rt::duration handover_wait_max = std::chrono::milliseconds(500);
+
+/// Runs on the partition's core.
 rt::task<void> await_handover(shard& there, topic_id_partition id, rt::time_point deadline) {
   constexpr auto check_interval = std::chrono::milliseconds(5);
   const auto is_leaving = [&] {
@@ -634,7 +637,8 @@ rt::task<void> produce_call::append_on(unsigned core, pooled_vector<entry*> entr
       if (!done) a.of->fail(std::move(done).error());
     }
     waiting.clear();
-    for (const topic_id_partition& id : leaving) co_await await_handover(there, id, deadline);
+    const rt::time_point handover_deadline = deadline - timeout + std::min(timeout, handover_wait_max);
+    for (const topic_id_partition& id : leaving) co_await await_handover(there, id, handover_deadline);
   };
   co_await shard_.world().call_on(core, [&] { return timed_for(shard_.on_core(core).world(), what_, append_there()); });
 }
