@@ -54,6 +54,25 @@ class Recovery(ClusterTest):
         stale.kill()
         self.assertEqual(self.tool(leader, "consume", "orders", "-e").lines, ["on both", "afterwards"])
 
+    def test_a_consumer_that_meets_damage_keeps_its_position_through_the_repair(self):
+        nodes = self.nodes(3)
+        self.start_all(nodes)
+        self.until_healthy(nodes[0])
+        self.create_topic(nodes[0], "orders", "-p", 12, "-r", 3)
+        sent = [f"{turn}.{number}" for turn in ("first", "second", "third") for number in range(500)]
+        for first in range(0, len(sent), 500):
+            lines = "".join(f"{value}:{value}\n" for value in sent[first:first + 500])
+            self.tool(nodes[0], "produce", "orders", "-K", ":", stdin=lines)
+        nodes[0].stop()
+        for segment in nodes[0].data.glob("orders-*/*.log"):
+            segment.write_bytes(segment.read_bytes().replace(b"second", b"wrong!", 1))
+        nodes[0].start()
+        self.until_healthy(nodes[1])
+        self.tool(nodes[1], "cluster", "elect")
+        got = self.tool(nodes[1], "consume", "orders", "-e", "-f", "%k:%s\\n").lines
+        self.assertCountEqual(got, [f"{value}:{value}" for value in sent])
+        self.assertIn("is fetched again", nodes[0].said())
+
     def test_the_tool_removes_only_stray_folders_whose_records_the_cluster_has(self):
         node, = self.nodes(1)
         self.start_all([node])
