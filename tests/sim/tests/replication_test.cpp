@@ -547,7 +547,7 @@ TEST_F(ReplicatedCluster, ALeaderWhoseFollowerTripsOverDamageHandsOverAndRepairs
   process(2).restart();
   EXPECT_TRUE(brokers_->live_until([&] { return !leads(0); }, 1min));
   expect_all_records_everywhere();
-  EXPECT_TRUE(said(0, "is damaged at or after offset 0"));
+  EXPECT_TRUE(said(0, "is damaged at or after offset 10"));
 }
 
 TEST_F(ReplicatedCluster, AWrongByteInAnotherBatchOfEachReplicaCostsNoRecord) {
