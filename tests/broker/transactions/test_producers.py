@@ -4,6 +4,7 @@ import unittest
 
 from programs import CLUSTER, Producers, TransactionTest
 from testbed.kafka_tools import Tools
+from testbed.tool import run
 
 
 class OnThreeNodes(TransactionTest):
@@ -78,7 +79,9 @@ class OnThreeNodes(TransactionTest):
             self.assertRegex(tool("list"), rf"{name}\s+\d+\s+\d+\s+Ongoing")
             self.assertRegex(tool("describe", "--transactional-id", name), rf"Ongoing\s+600000\s.*{name}-0")
             self.assertNotIn(name, tool("find-hanging", "--topic", name, "--max-transaction-timeout", "0"))
-            self.assertEqual(self.committed(self.bootstrap, name), [])
+            blocked = run("consume", name, "-e", bootstrap=self.bootstrap)
+            self.assertEqual((blocked.code, blocked.out), (1, ""))
+            self.assertIn(f"the open transaction '{name}' hides committed records", blocked.err)
             tool("abort", "--topic", name, "--partition", "0", "--start-offset", "0")
             self.await_committed(self.bootstrap, name, ["behind"])
             tool("forceTerminateTransaction", "--transactionalId", name)
