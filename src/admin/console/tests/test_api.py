@@ -549,7 +549,8 @@ class ThreeNodes(ClusterTest):
         nodes[2].kill()
         seen = console.until("nodes", lambda it: (it["offline_partitions"], it["under_replicated_partitions"],
                                                   it["nodes"][2]["state"]) == (1, 1, "fenced"))
-        self.assertIn("start it with the same properties and an empty directory", str(seen["nodes"][2]["problems"]))
+        self.assertIn("start a node with the same properties, the same address and an empty directory",
+                      str(seen["nodes"][2]["problems"]))
         console.until("overview", lambda it: "no spare voter" in str(it["risks"]))
         console.until("topic", lambda it: it["problems"] == ["1 partition is offline."] and it["records"] is None,
                       name="single")
