@@ -4,6 +4,7 @@
 
 #include <string>
 #include <string_view>
+#include <tuple>
 
 #include "admin/cli/connection_advice.hpp"
 #include "admin/cli/parser/tree.hpp"
@@ -57,6 +58,7 @@ std::string advice_on_connecting(const context&) {
 
 /// Reading a topic's retention needs the admin client. By default, the first broker keeps expired records.
 result<void> expiry_guard::check(client::producer&, std::int64_t) {
+  std::ignore = std::tie(in_, is_retention_hidden_);
   return {};
 }
 

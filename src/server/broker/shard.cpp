@@ -49,6 +49,23 @@ rt::duration milliseconds(std::int64_t ms) {
   return std::chrono::milliseconds(ms);
 }
 
+/// The role of a leader that is asked to hand over. It mustn't wait for its disk as other roles do: that may hang.
+std::optional<replica::assignment> role_for_handover(const replica::partition& leader, const metadata::image& image) {
+  const metadata::partition* known = find_partition_in(image, leader.id());
+  if (!leader.leads() || known == nullptr || !known->is_handing_over || known->leader_epoch != leader.epoch()) {
+    return std::nullopt;
+  }
+  replica::assignment role = leader.state();
+  role.partition_epoch = known->partition_epoch;
+  role.replicas = known->replicas;
+  role.in_sync = known->isr;
+  role.eligible = known->eligible_leader_replicas;
+  role.adding = known->adding_replicas;
+  role.is_handing_over = true;
+  role.remote = leader.remote();
+  return role;
+}
+
 }  // namespace
 
 shard::shard(rt::world& world, control_plane& owner, options options)
@@ -262,6 +279,14 @@ void shard::publish(cluster_view view, const metadata::image_changes& changes) {
     if (resource.type == metadata::config_resource_type::topic) topics_.erase(resource.name);
   }
   end_deposed_leads(changes);
+  for (const auto& [topic, changed] : changes.partitions) {
+    for (const partition_id id : changed) {
+      replica::partition* partition = find_partition({topic, id});
+      if (auto role = partition == nullptr ? std::nullopt : role_for_handover(*partition, image())) {
+        running_.spawn(partition->assume(*std::move(role)));
+      }
+    }
+  }
   groups_->on_publish(changes.topics_deleted);
   transactions_->on_publish();
   shares_->on_publish();

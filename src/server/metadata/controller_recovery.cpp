@@ -167,8 +167,7 @@ void controller::elect_for_leaderless(broker_id heard_from, std::int64_t now_ms,
     if (has_replica(p.eligible_leader_replicas, last_leader) && next.acceptable(last_leader)) {
       next.acceptable = [last_leader](broker_id id) { return id == last_leader; };
     } else if (has_replica(p.eligible_leader_replicas, last_leader) && next.election != election::unclean &&
-               has_replica(p.eligible_leader_replicas, heard_from) &&
-               sessions_.at(heard_from).has_listed_incarnations) {
+               !has_replica(last_known, heard_from) && sessions_.at(heard_from).has_listed_incarnations) {
       const reported_replica* told = find_report(heard_from, t.id, p);
       if (told == nullptr || now_ms - told->since_ms < options_.session_timeout_ms) return false;
     }

@@ -43,7 +43,7 @@ TEST_F(CopyTopics, AMirrorLeavesOutAndNamesTheSettingsThatTheDestinationCannotTa
   destination.brokers = 1;
   destination.topics["orders"] = {.partitions = 1, .replicas = 1, .settings = {{"retention.ms", {"9", false}}}};
   const plan made = make(mode::follow);
-  EXPECT_THAT(settings_of(made), ElementsAre(Pair("min.insync.replicas", "1"), Pair("retention.ms", "5000")));
+  EXPECT_THAT(settings_of(made), ElementsAre(Pair("retention.ms", "5000"))) << "the copy inherits a minimum of 1";
   EXPECT_THAT(made.reports, ElementsAre(AllOf(HasSubstr("message.format.version"), HasSubstr("segment.bytes"),
                                               HasSubstr("remote.storage.enable"))));
 }

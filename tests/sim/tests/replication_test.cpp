@@ -23,6 +23,7 @@
 #include "server/broker/wiring/metadata_service.hpp"
 #include "server/raft/wire_messages.hpp"
 #include "server/replica/partition.hpp"
+#include "server/storage/log_manager.hpp"
 #include "tests/sim/broker_group.hpp"
 #include "tests/sim/cluster_operator.hpp"
 #include "tests/sim/replica_checker.hpp"

@@ -272,13 +272,14 @@ wire::directory_status directory_health::status(std::size_t directory) const {
     // These describe one condition, so only the gravest is shown.
     std::string delay = watchdog_.describe_stall(path);
     if (delay.empty() && index < usable().size()) delay = describe_slow_syncs(index);
-    add(out.problems, delay.empty() ? watchdog_.describe_slowness(path) : delay);
+    if (delay.empty()) delay = watchdog_.describe_slowness(path);
+    if (delay.empty() && index < usable().size()) delay = describe_crawl(index);
+    add(out.problems, delay);
     add(out.problems, disks.describe_inode_shortage(index));
     add(out.problems, disks.describe_quota(index));
     add(out.warnings, disks.describe_weakness(index));
   };
   add_findings(directory, usable()[directory]);
-  add(out.problems, describe_crawl(directory));
   add(out.warnings, describe_overload(directory));
   if (directory > 0) return out;
   // The first directory also reports for the node: a response has no entry for a separate metadata directory.

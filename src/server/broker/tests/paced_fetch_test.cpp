@@ -75,6 +75,10 @@ TEST_F(PacedFetchTest, AReadLeavesTheQueueWhenItsRecordsAreInMemory) {
   world_.run_for(100ms);
   broker_.disk().faults().resident = 1;
   world_.run_for(1s);
+  EXPECT_TRUE(node_->registry().text().contains("moldau_log_read_wait_seconds_count 30\n"));
+  // Some are still verifying the records on a worker: the simulated disk is as slow for cached pages as for others.
+  broker_.disk().faults().latency = {};
+  world_.run_for(200ms);
   EXPECT_EQ(served_count_, consumer_count);
 }
 
