@@ -149,7 +149,6 @@ class share_worker {
       const bool was_replaced = code == errc::share_session_not_found && session.follows_unanswered_open;
       if (code != errc::none && !was_replaced) context_.out.fail(fmt::format("a ShareFetch fails with {}", name(code)));
       if (!response && request.share_session_epoch == 0) unanswered_opens_.insert(leader);
-      if (!response && response.error().code != errc::leader_not_available) context_.has_forgotten_jobs = true;
       sessions_.erase(leader);
       brokers_.close(leader);
       co_return;

@@ -31,8 +31,6 @@ struct share_context {
   bool producers_stop = false;
   /// Workers no longer crash or stall.
   bool is_settling = false;
-  /// A worker has lost a response, and goes on without its jobs. Its next session may inherit their locks.
-  bool has_forgotten_jobs = false;
   std::size_t sessions = 0;
 
   [[nodiscard]] std::uint64_t below(std::uint64_t bound) const { return world.random() % bound; }

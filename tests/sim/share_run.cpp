@@ -81,9 +81,7 @@ class share_run {
 
  private:
   void await(std::string_view what, const std::function<bool()>& holds) {
-    // Like a hung worker's jobs, forgotten ones come back only when their locks end.
-    const bool awaits_locks = !has_settings_ && context_.producers_stop && context_.has_forgotten_jobs;
-    if (!brokers_.live_until(holds, share_progress_limit + (awaits_locks ? 630s : 0s)) && found_.passed())
+    if (!brokers_.live_until(holds, share_progress_limit) && found_.passed())
       found_.fail(fmt::format("{} though nothing fails", what));
   }
 

@@ -16,6 +16,7 @@
 #include "server/broker/node_listeners.hpp"
 #include "server/broker/refusals.hpp"
 #include "server/broker/remote_storage.hpp"
+#include "server/broker/replication/assignment_of.hpp"
 #include "server/broker/replication/partition_roles.hpp"
 #include "server/broker/replication/replica_fetcher.hpp"
 #include "server/broker/replication/replica_monitor.hpp"
@@ -47,23 +48,6 @@ constexpr auto next_heartbeat_within = std::chrono::milliseconds(3'500);
 
 rt::duration milliseconds(std::int64_t ms) {
   return std::chrono::milliseconds(ms);
-}
-
-/// The role of a leader that is asked to hand over. It mustn't wait for its disk as other roles do: that may hang.
-std::optional<replica::assignment> role_for_handover(const replica::partition& leader, const metadata::image& image) {
-  const metadata::partition* known = find_partition_in(image, leader.id());
-  if (!leader.leads() || known == nullptr || !known->is_handing_over || known->leader_epoch != leader.epoch()) {
-    return std::nullopt;
-  }
-  replica::assignment role = leader.state();
-  role.partition_epoch = known->partition_epoch;
-  role.replicas = known->replicas;
-  role.in_sync = known->isr;
-  role.eligible = known->eligible_leader_replicas;
-  role.adding = known->adding_replicas;
-  role.is_handing_over = true;
-  role.remote = leader.remote();
-  return role;
 }
 
 }  // namespace
@@ -282,8 +266,11 @@ void shard::publish(cluster_view view, const metadata::image_changes& changes) {
   for (const auto& [topic, changed] : changes.partitions) {
     for (const partition_id id : changed) {
       replica::partition* partition = find_partition({topic, id});
-      if (auto role = partition == nullptr ? std::nullopt : role_for_handover(*partition, image())) {
-        running_.spawn(partition->assume(*std::move(role)));
+      const metadata::partition* known = find_partition_in(image(), {topic, id});
+      if (partition == nullptr || !partition->leads() || known == nullptr) continue;
+      // A leader that is asked to hand over mustn't wait for its disk as other roles do, because that may hang.
+      if (known->is_handing_over && known->leader_epoch == partition->epoch()) {
+        running_.spawn(partition->assume(assignment_of(image(), topic, *known)));
       }
     }
   }

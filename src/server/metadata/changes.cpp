@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <limits>
+#include <span>
 #include <utility>
 
 #include "core/bytes/endian.hpp"
@@ -43,6 +44,13 @@
 namespace moldau::metadata {
 
 namespace {
+
+void read_handover_tags(std::span<const wire::unknown_tag> tags, partition& to) {
+  to.is_handing_over = std::ranges::contains(tags, handover_tag, &wire::unknown_tag::tag);
+  const auto early = std::ranges::find(tags, early_records_tag, &wire::unknown_tag::tag);
+  const bool has_early = early != tags.end() && early->data.size() == 1;
+  to.early_records = has_early ? static_cast<early_records>(early->data.front()) : early_records::none;
+}
 
 namespace records = wire::metadata;
 
@@ -184,7 +192,7 @@ class applier {
     to->leader_epoch = r.leader_epoch;
     to->partition_epoch = r.partition_epoch;
     if (to->recovering) to->unclean_epoch = r.leader_epoch;
-    to->is_handing_over = std::ranges::contains(r.unknown_tags, handover_tag, &wire::unknown_tag::tag);
+    read_handover_tags(r.unknown_tags, *to);
     for (const wire::unknown_tag& field : r.unknown_tags) {
       if (field.tag != unclean_epoch_tag || field.data.size() != sizeof(std::int32_t)) continue;
       to->unclean_epoch = leader_epoch(bytes::load_be<std::int32_t>(field.data.data()));
@@ -231,7 +239,7 @@ class applier {
       ++to->leader_epoch;
       if (to->recovering && r.leader != no_broker) to->unclean_epoch = to->leader_epoch;
     }
-    to->is_handing_over = std::ranges::contains(r.unknown_tags, handover_tag, &wire::unknown_tag::tag);
+    read_handover_tags(r.unknown_tags, *to);
     ++to->partition_epoch;
     return set_partition(r.topic_id, std::move(to));
   }

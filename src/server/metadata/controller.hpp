@@ -338,6 +338,8 @@ class controller {
     broker_id removed = no_broker;
     /// Has crashed or lost data, so it isn't eligible to lead before its log was compared with the others (KIP-966).
     broker_id unclean = no_broker;
+    /// Registers again after a clean stop.
+    broker_id restarted = no_broker;
     /// Has its replica in this directory from now on.
     broker_id moved = no_broker;
     directory_id moved_to;

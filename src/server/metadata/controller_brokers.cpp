@@ -214,13 +214,9 @@ outcome<wire::protocol::broker_registration_response> controller::register_broke
     const broker_id id = request.broker_id;
     // A broker that was unregistered may still be listed as eligible, and nothing vouches for its disk.
     const bool clean = known && existing->epoch == request.previous_broker_epoch;
-    if (clean || !elr_enabled()) {
-      change_leaders({.removed = id}, [id](const partition& p) { return contains(p.isr, id); }, out);
-    } else {
-      change_leaders(
-          {.unclean = id},
-          [id](const partition& p) { return contains(p.isr, id) || contains(p.eligible_leader_replicas, id); }, out);
-    }
+    change_leaders(
+        clean || !elr_enabled() ? broker_change{.removed = id, .restarted = id} : broker_change{.unclean = id},
+        [id](const partition& p) { return contains(p.isr, id) || contains(p.eligible_leader_replicas, id); }, out);
   }
   records::register_broker_record r;
   r.broker_id = request.broker_id;

@@ -114,6 +114,7 @@ outcome<wire::protocol::alter_partition_response> controller::alter_partition(
       for (const auto& member : members_of(asked)) next.isr.push_back(member.broker_id);
       next.recovering = asked.leader_recovery_state != 0;
       next.successor = successor_of(asked);
+      next.has_early_records = std::ranges::contains(asked.unknown_tags, early_records_tag, &wire::unknown_tag::tag);
       if (auto record = next.build()) out.push_back(*std::move(record));
       if (const auto named = sessions_.find(next.successor.value_or(no_broker)); named != sessions_.end()) {
         named->second.succession_offset = next_offset_.value() + std::ssize(out) - 1;

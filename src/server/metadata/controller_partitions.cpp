@@ -44,6 +44,7 @@ partition_change controller::change_of_partition(const topic_id& id, const topic
                        .metadata_version = metadata_version(),
                        .isr = p.isr,
                        .unclean = change.unclean,
+                       .restarted = change.restarted,
                        .min_insync_replicas = min_insync_replicas(t),
                        .elr = elr_enabled(),
                        .election = unclean_elections(t) ? election::unclean : election::online};
@@ -77,14 +78,7 @@ void controller::change_leaders(const broker_change& change, const std::function
   const broker_id concerns = change.removed != no_broker ? change.removed : change.unclean;
   index_.any(concerns, latest_, [&](const topic& t, const partition& p) {
     if (!concerned(p)) return false;
-    partition_change next = change_of_partition(t.id, t, p, change);
-    if (p.leader == change.removed && next.election != election::unclean) {
-      // An eligible replica that has restarted first waits for this leader to return too (`elect_for_leaderless`).
-      next.acceptable = [&, is_up = std::move(next.acceptable)](broker_id id) {
-        return is_up(id) && (has_replica(p.isr, id) || !sessions_.at(id).has_listed_incarnations);
-      };
-    }
-    if (auto record = next.build()) out.push_back(*std::move(record));
+    if (auto record = change_of_partition(t.id, t, p, change).build()) out.push_back(*std::move(record));
     return false;
   });
 }

@@ -160,17 +160,6 @@ void controller::elect_for_leaderless(broker_id heard_from, std::int64_t now_ms,
     const broker_change nobody_moves;
     partition_change next = change_of_partition(t.id, t, p, nobody_moves);
     if (!next.acceptable(heard_from)) return false;
-    // Only the last leader has all records that were acknowledged with acks=1. When a whole cluster starts, it may come
-    // a little later than the replicas that had stopped before it.
-    const auto& last_known = p.last_known_eligible_leader_replicas;
-    const broker_id last_leader = last_known.empty() ? no_broker : last_known.front();
-    if (has_replica(p.eligible_leader_replicas, last_leader) && next.acceptable(last_leader)) {
-      next.acceptable = [last_leader](broker_id id) { return id == last_leader; };
-    } else if (has_replica(p.eligible_leader_replicas, last_leader) && next.election != election::unclean &&
-               !has_replica(last_known, heard_from) && sessions_.at(heard_from).has_listed_incarnations) {
-      const reported_replica* told = find_report(heard_from, t.id, p);
-      if (told == nullptr || now_ms - told->since_ms < options_.session_timeout_ms) return false;
-    }
     if (next.elr) next.compared = compare_replicas(next, now_ms);
     if (auto record = next.build()) out.push_back(*std::move(record));
     return false;

@@ -10,6 +10,9 @@
 /// 3. The leader names that successor in an AlterPartition, and the controller elects it.
 ///
 /// A leader that stops begins at the second step. Apache Kafka ignores the tagged fields.
+///
+/// The last node of a cluster that stops has neither a successor nor a controller. So a leader announces its first such
+/// record beforehand (`partition::early_records`). Replicas that have restarted then wait for that leader to return.
 namespace moldau::metadata {
 
 /// Brokers that follow these steps register with this feature. It is never finalized. Others lose their lead at once.
@@ -21,5 +24,9 @@ inline constexpr std::uint32_t handover_tag = 0x6d6f6d;
 
 /// A tagged field of a partition in AlterPartition: the successor's id in four bytes, or -1 if the leader refuses.
 inline constexpr std::uint32_t successor_tag = 0x6d6f6c;
+
+/// In PartitionChangeRecord and PartitionRecord, one byte: `partition::early_records`, which is `none` without it.
+/// In a partition of AlterPartition it is empty, and announces such records.
+inline constexpr std::uint32_t early_records_tag = 0x6d6f6e;
 
 }  // namespace moldau::metadata

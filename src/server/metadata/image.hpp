@@ -89,6 +89,14 @@ inline constexpr directory_id lost_directory = detail::reserved_directory(2);
 /// The tagged field of a snapshot's PartitionRecord that holds `partition::unclean_epoch`. Other readers ignore it.
 inline constexpr std::uint32_t unclean_epoch_tag = 0x6d6f6c;
 
+/// Whether records are acknowledged before they are committed, as with `acks=1` (handover.hpp). The numbers are stored.
+enum class early_records : std::uint8_t {
+  none = 0,
+  written = 1,
+  /// An eligible replica has restarted, so it may lack some of them.
+  only_on_leader = 2,
+};
+
 struct partition {
   partition_id id{0};
   std::vector<broker_id> replicas;
@@ -109,6 +117,7 @@ struct partition {
   moldau::leader_epoch unclean_epoch = no_leader_epoch;
   /// The controller waits for the leader to name its successor (handover.hpp).
   bool is_handing_over = false;
+  metadata::early_records early_records = metadata::early_records::none;
 
   /// The directory of `broker`'s replica; `migrating_directory` if it has none.
   [[nodiscard]] directory_id directory_of(broker_id broker) const;

@@ -1,6 +1,7 @@
 #include "server/metadata/partition_change.hpp"
 
 #include <algorithm>
+#include <span>
 #include <utility>
 
 #include "core/base/assert.hpp"
@@ -59,9 +60,14 @@ class builder {
     }
     const bool is_handing_over = completion_waits || election_waits();
     if (is_handing_over) record_.unknown_tags.push_back({.tag = handover_tag, .data = {}});
+    const early_records early = find_early_records();
+    if (early != early_records::none) {
+      record_.unknown_tags.push_back({.tag = early_records_tag, .data = std::as_bytes(std::span(&early, 1))});
+    }
     // A leader's answer must end its partition epoch, or a delayed copy of that request could still move the lead.
     const bool must_write = change_.successor || (is_handing_over && change_.election == election::preferred);
-    if (unchanged() && is_handing_over == before_.is_handing_over && !must_write) return std::nullopt;
+    const bool has_same_tags = is_handing_over == before_.is_handing_over && early == before_.early_records;
+    if (unchanged() && has_same_tags && !must_write) return std::nullopt;
     return encode_record(record_, partition_change_record_version(change_.metadata_version));
   }
 
@@ -125,12 +131,32 @@ class builder {
     return is_wanted && is_planned_ && assigned_.replicas.front() != keeper_ && may_lead(assigned_.replicas.front());
   }
 
+  [[nodiscard]] early_records find_early_records() const {
+    if (before_.early_records == early_records::none && !change_.has_early_records) return early_records::none;
+    const bool was_only_on_leader = before_.early_records == early_records::only_on_leader && !elr_.empty();
+    return was_only_on_leader || has_replica(elr_, change_.restarted) ? early_records::only_on_leader
+                                                                      : early_records::written;
+  }
+
+  /// The last leader, if no other replica is sure to have its early records. After a crash those may be lost anyway, so
+  /// then there is none.
+  [[nodiscard]] broker_id find_awaited_leader() const {
+    if (!isr_.empty() || find_early_records() != early_records::only_on_leader) return no_broker;
+    const broker_id last = before_.leader != no_broker || last_known_.empty() ? before_.leader : last_known_.front();
+    const bool has_crashed_replica = !without_replicas(last_known_, {last}).empty();
+    return has_replica(elr_, last) && !has_crashed_replica ? last : no_broker;
+  }
+
   /// The leader, and whether it may lack acknowledged records.
   [[nodiscard]] std::pair<broker_id, bool> elect_leader() const {
     const broker_list& replicas = assigned_.replicas;
     if (is_planned_) {
       MOLDAU_ASSERT(has_replica(replicas, keeper_));
       return {keeper_, false};
+    }
+    if (const broker_id awaited = find_awaited_leader(); awaited != no_broker) {
+      if (may_lead(awaited)) return {awaited, false};
+      if (change_.election != election::unclean) return {no_broker, false};
     }
     if (change_.election == election::preferred && !replicas.empty() && may_lead(replicas.front())) {
       return {replicas.front(), false};

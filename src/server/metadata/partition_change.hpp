@@ -41,6 +41,10 @@ struct partition_change {
   std::optional<std::vector<directory_id>> directories;
   /// A broker that crashed or has a damaged log. It isn't eligible, but its log still takes part in a comparison.
   broker_id unclean = no_broker;
+  /// A broker that has registered again after a clean stop.
+  broker_id restarted = no_broker;
+  /// The leader has announced records that it acknowledges early (handover.hpp).
+  bool has_early_records = false;
   /// As configured, though the partition may have fewer replicas.
   std::int32_t min_insync_replicas = 1;
   /// Eligible leader replicas (KIP-966) are on.

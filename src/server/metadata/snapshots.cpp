@@ -1,6 +1,7 @@
 #include "server/metadata/snapshots.hpp"
 
 #include <array>
+#include <span>
 #include <utility>
 
 #include "core/bytes/endian.hpp"
@@ -208,6 +209,9 @@ shared_bytes partition_to_record(const topic_id& topic, const partition& p, std:
   bytes::store_be(unclean_epoch.data(), p.unclean_epoch.value());
   if (p.unclean_epoch != no_leader_epoch) r.unknown_tags.push_back({.tag = unclean_epoch_tag, .data = unclean_epoch});
   if (p.is_handing_over) r.unknown_tags.push_back({.tag = handover_tag, .data = {}});
+  if (p.early_records != early_records::none) {
+    r.unknown_tags.push_back({.tag = early_records_tag, .data = std::as_bytes(std::span(&p.early_records, 1))});
+  }
   return encode_record(r, partition_record_version(metadata_version));
 }
 

@@ -36,6 +36,8 @@ struct assignment {
   std::vector<broker_id> adding;
   /// The controller waits for the leader to name its successor (metadata/handover.hpp).
   bool is_handing_over = false;
+  /// The controller knows that records are acknowledged before they are committed.
+  bool has_early_records = false;
   /// Null if the partition has never been tiered. Read `partition::remote`, which is always the newest.
   std::shared_ptr<const metadata::remote_log> remote = {};
 
@@ -64,6 +66,8 @@ struct isr_proposal {
   std::vector<member> in_sync;
   /// Ends a handover: this replica is to lead. `no_broker` refuses the handover.
   std::optional<broker_id> successor;
+  /// The leader has acknowledged records before they were committed.
+  bool has_early_records = false;
 };
 
 /// What became of a proposal. Without an error, `now` is the partition as the controller has it.

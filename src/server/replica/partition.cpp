@@ -356,7 +356,8 @@ void partition::propose(std::optional<std::vector<isr_proposal::member>> in_sync
                    .epoch = epoch(),
                    .partition_epoch = state().partition_epoch,
                    .in_sync = *std::move(in_sync),
-                   .successor = successor});
+                   .successor = successor,
+                   .has_early_records = acknowledged_end_ > offset(0)});
 }
 
 void partition::decided(const isr_answer& answer) {

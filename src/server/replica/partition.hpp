@@ -340,6 +340,8 @@ class partition final : public storage::log_listener {
   rt::time_point timer_at_ = rt::time_point::max();
   /// The end of the last records that were appended with acks=1.
   offset acknowledged_end_{0};
+  /// The partition epoch in which such records were last announced. Another program's controller ignores that.
+  std::int32_t announced_in_ = -1;
   /// Set while the controller waits for a successor.
   std::unique_ptr<rt::timer> handover_timer_;
   bool is_handover_overdue_ = false;

@@ -14,6 +14,9 @@ void partition::note_early_records(offset end) {
   if (state().replicas.size() == 1) return;
   leadership_.note_early_records(end);
   acknowledged_end_ = std::max(acknowledged_end_, end);
+  if (state().has_early_records || announced_in_ == state().partition_epoch || leadership_.has_open_proposal()) return;
+  announced_in_ = state().partition_epoch;
+  propose(leadership_.in_sync_without(no_broker, log_.options().min_in_sync_replicas));
 }
 
 bool partition::has_lagging_candidate() const {

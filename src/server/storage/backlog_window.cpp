@@ -30,7 +30,6 @@ bool backlog_window::queue(waiter one) {
     return true;
   }
   used_bytes_ += one.bytes;
-  peak_bytes_ = std::max(peak_bytes_, used_bytes_);
   return false;
 }
 
@@ -42,19 +41,20 @@ void backlog_window::leave(std::uint64_t bytes) {
     used_bytes_ += waiting_.front().bytes;
     waiting_.front().home->post([caller = waiting_.front().caller] { caller.resume(); });
   }
-  peak_bytes_ = std::max(peak_bytes_, used_bytes_);
 }
 
-void backlog_window::resize(rt::time_point since, rt::time_point now) {
+std::uint64_t backlog_window::used_bytes() {
   const std::scoped_lock lock(mutex_);
-  // An earlier write says nothing about the present size.
-  if (since < resized_at_) return;
+  return used_bytes_;
+}
+
+void backlog_window::resize(std::uint64_t queued_bytes, rt::time_point since, rt::time_point now) {
+  const std::scoped_lock lock(mutex_);
   const std::chrono::duration<double> allowed = queue_time_max + quickest_sync_;
   const double factor = allowed / std::max(std::chrono::duration<double>(now - since), allowed / 4);
-  const auto earned = static_cast<std::uint64_t>(static_cast<double>(peak_bytes_) * factor);
+  const auto earned = static_cast<std::uint64_t>(static_cast<double>(queued_bytes) * factor);
   // A quick write with room to spare doesn't show that the window is too large.
   size_bytes_ = std::max({earned, bytes_min, factor >= 1 ? size_bytes_ : 0});
-  peak_bytes_ = 0;
   resized_at_ = now;
 }
 

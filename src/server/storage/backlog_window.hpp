@@ -20,16 +20,20 @@ namespace moldau::storage {
 /// One for all cores. Thread safe; outlives its callers.
 class backlog_window {
  public:
-  static constexpr rt::duration queue_time_max = std::chrono::milliseconds(100);
+  static constexpr rt::duration queue_time_max = std::chrono::milliseconds(50);
   static constexpr std::uint64_t bytes_min = 256U << 10U;
 
   /// A write's room in the window. Keep it until the write is synced.
   class place {
    public:
     place(backlog_window& in, rt::world& home, std::uint64_t bytes)
-        : in_(&in), home_(&home), bytes_(bytes), since_(home.now()) {}
+        : in_(&in), home_(&home), bytes_(bytes), queued_bytes_(in.used_bytes()), since_(home.now()) {}
     place(place&& other) noexcept
-        : in_(std::exchange(other.in_, nullptr)), home_(other.home_), bytes_(other.bytes_), since_(other.since_) {}
+        : in_(std::exchange(other.in_, nullptr)),
+          home_(other.home_),
+          bytes_(other.bytes_),
+          queued_bytes_(other.queued_bytes_),
+          since_(other.since_) {}
     place(const place&) = delete;
     place& operator=(place&&) = delete;
     place& operator=(const place&) = delete;
@@ -38,12 +42,14 @@ class backlog_window {
     }
 
     /// The write is synced. Its duration sets the window's size.
-    void note_synced() { in_->resize(since_, home_->now()); }
+    void note_synced() { in_->resize(queued_bytes_, since_, home_->now()); }
 
    private:
     backlog_window* in_;
     rt::world* home_;
     std::uint64_t bytes_;
+    /// Its own and those of the writes before it.
+    std::uint64_t queued_bytes_;
     rt::time_point since_;
   };
 
@@ -75,7 +81,8 @@ class backlog_window {
   /// False if the write may begin at once.
   bool queue(waiter one);
   void leave(std::uint64_t bytes);
-  void resize(rt::time_point since, rt::time_point now);
+  [[nodiscard]] std::uint64_t used_bytes();
+  void resize(std::uint64_t queued_bytes, rt::time_point since, rt::time_point now);
   [[nodiscard]] bool has_room(std::uint64_t bytes) const {
     return used_bytes_ == 0 || used_bytes_ + bytes <= size_bytes_;
   }
@@ -84,8 +91,6 @@ class backlog_window {
   std::deque<waiter> waiting_;
   std::uint64_t size_bytes_ = bytes_min;
   std::uint64_t used_bytes_ = 0;
-  /// The most that was used since the last change of the size.
-  std::uint64_t peak_bytes_ = 0;
   rt::time_point resized_at_;
   rt::duration quickest_sync_ = std::chrono::seconds(1);
 };

@@ -11,6 +11,7 @@
 #include <utility>
 #include <vector>
 
+#include "server/broker/node.hpp"
 #include "server/metadata/image.hpp"
 #include "tests/sim/broker_group.hpp"
 #include "tests/sim/cluster_operator.hpp"
@@ -63,6 +64,7 @@ class SlowNode : public ::testing::Test {
 
 TEST_F(SlowNode, ABacklogComesAfterTheWritesOfInSyncReplicas) {
   create("quiet", {0, 1, 2});
+  const steady_writer& quiet = write({.topic = "quiet", .acks = -1});
   std::vector<std::string> busy;
   for (std::size_t i = 0; i < 6; ++i)
     create(busy.emplace_back("busy-" + std::to_string(i)), {i % 2 * 2, 1, 2 - (i % 2 * 2)});
@@ -72,11 +74,10 @@ TEST_F(SlowNode, ABacklogComesAfterTheWritesOfInSyncReplicas) {
   for (std::size_t i = 0; i < 120; ++i) {
     ASSERT_EQ(admin.perform(admin.write(busy.at(i % busy.size()), "key", std::string(300'000, 'v'))), errc::none);
   }
-  const steady_writer& quiet = write({.topic = "quiet", .acks = -1});
   set_bandwidth(1, 4'000'000);
-  brokers.revive();
-  ASSERT_TRUE(brokers.live_until([&] { return state("quiet").isr.size() == 3; }, 30s));
+  brokers.live(5s);
   const rt::duration since = world.now();
+  brokers.revive();
   ASSERT_TRUE(brokers.live_until([&] { return brokers.find_gap().empty(); }, 30s));
   // The disk needs nine seconds for the whole backlog.
   EXPECT_GT(world.now() - since, 4s);
@@ -102,6 +103,17 @@ TEST_P(CrawlingDisk, LosesItsLeadsAndItsPlaceUntilItHasRecovered) {
   set_bandwidth(0, 0);
   EXPECT_TRUE(brokers.live_until([&] { return brokers.find_gap().empty(); }, 2min)) << brokers.find_gap();
   for (steady_writer& one : writers) one.finish();
+}
+
+TEST_F(SlowNode, TheControllersSlowDiskDelaysNoChangeOfTheMetadata) {
+  const auto slow = static_cast<std::size_t>(brokers.active_controller()->id().value() - 1);
+  brokers.at(slow).host().disk().faults().sync_latency = {4s, 4s};
+  // The controller writes a record twice a second, and a note of the last committed one each minute.
+  for (const rt::duration until = world.now() + 70s; world.now() < until;) {
+    const offset before = brokers.newest_image()->provenance.last_offset;
+    brokers.live(2s);
+    ASSERT_GT(brokers.newest_image()->provenance.last_offset, before);
+  }
 }
 
 TEST_F(SlowNode, EquallySlowDisksKeepTheirPlaces) {
@@ -134,22 +146,41 @@ TEST_F(SlowNode, ACancelledMoveEndsItsHandover) {
   EXPECT_TRUE(brokers.live_until([&] { return writer.acknowledgements().size() > before; }, 2s));
 }
 
-TEST_F(SlowNode, TheLastLeaderOfAStoppedClusterMayStartLate) {
-  create("t", {0, 1, 2});
-  steady_writer& writer = write({.topic = "t"});
-  for (std::size_t node = 0; node < 3; ++node) {
+/// The nodes stop one by one under load, and all but the last one start again.
+class StoppedCluster : public SlowNode {
+ protected:
+  StoppedCluster() {
+    create("early", {0, 1, 2});
+    create("committed", {0, 1, 2});
+    write({.topic = "early"});
+    write({.topic = "committed", .acks = -1});
+    for (std::size_t node = 0; node < 3; ++node) stop(node);
+    brokers.at(0).restart();
+    brokers.at(1).restart();
+    brokers.live(1min);
+  }
+  void stop(std::size_t node) {
     brokers.live(2s);
     brokers.at(node).stop();
-    ASSERT_TRUE(brokers.live_until([&] { return !brokers.at(node).host().running(); }, 1min));
+    EXPECT_TRUE(brokers.live_until([&] { return !brokers.at(node).host().running(); }, 1min));
   }
-  brokers.at(0).restart();
-  brokers.at(1).restart();
-  brokers.live(12s);
+};
+
+TEST_F(StoppedCluster, OnlyAPartitionWithEarlyRecordsWaitsForItsLastLeader) {
+  EXPECT_EQ(state("committed").leader, broker_id(2));
+  // The wait outlasts the controller.
+  for (std::size_t node = 0; node < 2; ++node) {
+    stop(node);
+    brokers.at(node).restart();
+    brokers.live(30s);
+  }
+  EXPECT_EQ(state("early").leader, no_broker);
+  const std::size_t before = writers.front().acknowledgements().size();
   brokers.revive();
   ASSERT_TRUE(brokers.all_ready());
-  const std::size_t before = writer.acknowledgements().size();
-  EXPECT_TRUE(brokers.live_until([&] { return writer.acknowledgements().size() > before; }, 1min));
-  writer.finish();
+  EXPECT_TRUE(brokers.live_until([&] { return writers.front().acknowledgements().size() > before; }, 1min));
+  for (steady_writer& one : writers) one.finish();
+  EXPECT_EQ(state("early").early_records, metadata::early_records::written);
 }
 
 TEST_F(SlowNode, AnElectionOfAStuckFollowerIsRefusedAndWritesGoOn) {

@@ -286,6 +286,7 @@ wire::directory_status directory_health::status(std::size_t directory) const {
   const std::string& metadata_path = node_.static_config().metadata_log_dir();
   if (index_of(metadata_path) == usable().size()) add_findings(usable().size(), metadata_path);
   add(out.problems, roles_->describe_postponed());
+  add(out.problems, roles_->describe_unservable());
   return out;
 }
 

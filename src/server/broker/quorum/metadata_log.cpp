@@ -313,8 +313,14 @@ rt::task<result<void>> metadata_log::carry(raft::quorum_effects effects) {
   }
   wake_.notify_all();
   options_.on_news();
-  if (effects.high_watermark && history_.is_save_due()) MOLDAU_CO_TRY(co_await history_.save_committed_batch());
+  if (effects.high_watermark && !is_saving_history_ && history_.is_save_due()) running_.spawn(save_history());
   co_return result<void>{};
+}
+
+rt::task<void> metadata_log::save_history() {
+  is_saving_history_ = true;
+  if (const auto saved = co_await history_.save_committed_batch(); !saved && !stopping_) on_failed(saved.error());
+  is_saving_history_ = false;
 }
 
 rt::task<void> metadata_log::carried_out() {

@@ -130,6 +130,8 @@ class metadata_log final : private storage::log_listener, private quorum_host, p
   [[nodiscard]] quorum_part shared() { return {*this, world_, options_, logger_, files_, quorum_}; }
 
   rt::task<void> carry_loop();
+  /// Runs beside the quorum's effects. On a slow disk, they would otherwise hold up every change of the metadata.
+  [[nodiscard]] rt::task<void> save_history();
   rt::task<result<void>> carry(raft::quorum_effects effects);
   void arm_timer();
   [[nodiscard]] rt::task<result<void>> load_markers();
@@ -160,6 +162,7 @@ class metadata_log final : private storage::log_listener, private quorum_host, p
 
   std::deque<raft::quorum_effects> effects_;
   bool carrying_ = false;
+  bool is_saving_history_ = false;
   rt::event carried_;
   std::unique_ptr<rt::timer> timer_;
   std::int64_t timer_at_ms_ = 0;

@@ -64,6 +64,7 @@ rt::task<bool> isr_changes::send(const proposals& what) {
     for (const auto& [id, epoch] : one.in_sync) {
       partition.new_isr_with_epochs.push_back({.broker_id = id, .broker_epoch = epoch});
     }
+    if (one.has_early_records) partition.unknown_tags.push_back({.tag = metadata::early_records_tag, .data = {}});
     if (one.successor) {
       bytes::store_be(successors.emplace_back().data(), one.successor->value());
       partition.unknown_tags.push_back({.tag = metadata::successor_tag, .data = successors.back()});
@@ -78,7 +79,7 @@ rt::task<bool> isr_changes::send(const proposals& what) {
       if (asked == what.end()) continue;
       const std::int32_t partition_epoch =
           one.error_code == errc::none ? one.partition_epoch : asked->second.partition_epoch;
-      // A controller that knows no handovers finds nothing to change.
+      // A controller that ignores the tagged fields finds nothing to change.
       const bool is_ignored = one.error_code == errc::none && partition_epoch == asked->second.partition_epoch;
       around_.tell(id, {.error = is_ignored ? errc::operation_not_attempted : one.error_code,
                         .now = {.leader = one.leader_id,

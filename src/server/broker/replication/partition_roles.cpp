@@ -12,6 +12,7 @@
 #include "server/broker/node_services.hpp"
 #include "server/broker/publishing/log_configs.hpp"
 #include "server/broker/publishing/metadata_recorder.hpp"
+#include "server/broker/replication/assignment_of.hpp"
 #include "server/broker/replication/directory_assignment.hpp"
 #include "server/broker/shard.hpp"
 #include "server/broker/wiring/controller_channel.hpp"
@@ -175,6 +176,7 @@ rt::task<void> partition_roles::update(topic_id_partition key) {
     co_await open(*image, *image->find_topic(key.topic), *partition, recorded_at);
   } else {
     postponed_.erase(key);
+    unservable_.erase(key);
     if (logs_.logs().contains(key)) co_await remove(key, recorded_at);
   }
 }
@@ -214,6 +216,11 @@ rt::task<void> partition_roles::retry_postponed() {
 std::string partition_roles::describe_postponed() const {
   if (postponed_.empty()) return {};
   return fmt::format("{} new replica(s) wait for their logs, because {}", postponed_.size(), postponed_reason_);
+}
+
+std::string partition_roles::describe_unservable() const {
+  if (unservable_.empty()) return {};
+  return fmt::format("{} replica(s) are offline. {}", unservable_.size(), unservable_.begin()->second);
 }
 
 std::vector<topic_id_partition> partition_roles::pending_keys() const {
@@ -305,10 +312,12 @@ rt::task<bool> partition_roles::create_log(const metadata::topic& topic, const m
     co_return false;
   }
   postponed_.erase(key);
+  unservable_.erase(key);
   // A file system may not tell "orders" from "Orders". Whoever stopped for that would stop at every start.
   // The same goes for a log with a bad sector.
   if (!made && (made.error().code == errc::inconsistent_topic_id || made.error().code == errc::corrupt_message)) {
-    node_.log().error("{}-{} can't be served: {}", topic.name, partition.id.value(), made.error().message);
+    unservable_[key] = fmt::format("{}-{} can't be served: {}", topic.name, partition.id.value(), made.error().message);
+    node_.log().error("{}", unservable_[key]);
   } else if (!made) {
     life_.fail_node(made.error());
   }
@@ -334,17 +343,7 @@ rt::task<void> partition_roles::open(const metadata::image& image, const metadat
     if (const auto added = co_await created_.add(key); !added) co_return life_.fail_node(added.error());
     if (logs_.has_failed(directory)) co_return;
   }
-  replica::assignment role{.leader = partition.leader,
-                           .epoch = partition.leader_epoch,
-                           .partition_epoch = partition.partition_epoch,
-                           .replicas = partition.replicas,
-                           .in_sync = partition.isr,
-                           .eligible = partition.eligible_leader_replicas,
-                           .unclean_epoch = partition.unclean_epoch,
-                           .adding = partition.adding_replicas,
-                           .is_handing_over = partition.is_handing_over,
-                           .remote = image.find_remote_log(key)};
-  co_await assign(key, std::move(role));
+  co_await assign(key, assignment_of(image, topic.id, partition));
   if (partition.leader == no_broker && partition.replicas.size() > 1) hooks_.on_report_due();
 }
 

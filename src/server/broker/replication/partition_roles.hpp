@@ -82,6 +82,8 @@ class partition_roles {
   [[nodiscard]] rt::task<void> take_offline(std::size_t directory);
   /// A sentence if replicas wait for inodes or descriptors to get their logs; otherwise empty.
   [[nodiscard]] std::string describe_postponed() const;
+  /// A sentence if the logs of replicas can't be opened, as with a bad sector; otherwise empty.
+  [[nodiscard]] std::string describe_unservable() const;
   /// The replicas without a log that may have one in a directory that couldn't be read at the start.
   [[nodiscard]] const std::set<topic_id_partition>& unreachable_replicas() const { return unreachable_; }
   /// Begins or cancels a move between log directories, with the error codes of AlterReplicaLogDirs. For a replica that
@@ -161,6 +163,8 @@ class partition_roles {
   std::set<topic_id_partition> unreachable_;
   std::map<topic_id_partition, topic_partition> postponed_;
   std::string postponed_reason_;
+  /// With a sentence that gives the reason.
+  std::map<topic_id_partition, std::string> unservable_;
   bool is_retrying_postponed_ = false;
   std::map<topic_id_partition, directory_id> requested_directories_;
   rt::gate saving_;

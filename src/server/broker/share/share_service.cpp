@@ -128,6 +128,9 @@ void share_service::close_partitions(const topic_id_partition& id) {
 rt::task<result<share_sessions::view>> share_service::advance_session(const share_session_key& key,
                                                                       share_sessions::step next,
                                                                       const peer_info& peer) {
+  // A member that has reconnected may have lost a response. Its jobs are released as if the old connection had ended.
+  const bool has_opened_here = opened_.contains(&peer) && opened_.at(&peer).contains(key);
+  if (next.epoch == share_sessions::open_epoch && !has_opened_here) co_await close_session(key, std::nullopt);
   auto out = co_await world_.call_on(0, [&]() -> rt::task<result<share_sessions::view>> {
     share_service& table = shard_.on_core(0).shares();
     auto advanced = table.sessions_.advance(key, next);
@@ -141,7 +144,7 @@ rt::task<result<share_sessions::view>> share_service::advance_session(const shar
   co_return out;
 }
 
-rt::task<void> share_service::close_session(share_session_key key, std::uint64_t id) {
+rt::task<void> share_service::close_session(share_session_key key, std::optional<std::uint64_t> id) {
   const auto left = co_await world_.call_on(0, [&]() -> rt::task<std::optional<share_sessions::leftovers>> {
     share_service& table = shard_.on_core(0).shares();
     auto closed = table.sessions_.close(key, id);

@@ -59,7 +59,7 @@ class share_service final : public host_of<coord::share_state_coordinator> {
                                                                        share_sessions::step next,
                                                                        const peer_info& peer);
   /// Releases the member's records.
-  [[nodiscard]] rt::task<void> close_session(share_session_key key, std::uint64_t id);
+  [[nodiscard]] rt::task<void> close_session(share_session_key key, std::optional<std::uint64_t> id);
   /// Remembers the connection of a member's heartbeats, so that its coordinator learns when that closes.
   void note_heartbeat(const peer_info& peer, share_session_key key, bool is_member);
   void connection_closed(const peer_info& peer);

@@ -61,9 +61,10 @@ result<share_sessions::view> share_sessions::advance(const share_session_key& ke
   return own.current;
 }
 
-std::optional<share_sessions::leftovers> share_sessions::close(const share_session_key& key, std::uint64_t id) {
+std::optional<share_sessions::leftovers> share_sessions::close(const share_session_key& key,
+                                                               std::optional<std::uint64_t> id) {
   const auto found = sessions_.find(key);
-  if (found == sessions_.end() || found->second.current.id != id) return std::nullopt;
+  if (found == sessions_.end() || (id && found->second.current.id != *id)) return std::nullopt;
   *found->second.current.has_ended = true;
   leftovers out{found->second.current.holder, std::move(found->second.used)};
   sessions_.erase(found);

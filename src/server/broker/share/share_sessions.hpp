@@ -58,8 +58,8 @@ class share_sessions {
   /// Errors: `share_session_not_found`, `invalid_share_session_epoch`, `share_session_limit_reached`,
   /// `invalid_request`.
   [[nodiscard]] result<view> advance(const share_session_key& key, const step& next);
-  /// Does nothing if the session with this id has been closed or replaced.
-  [[nodiscard]] std::optional<leftovers> close(const share_session_key& key, std::uint64_t id);
+  /// Does nothing if the session with this id has been closed or replaced. Without an id, it closes whichever is open.
+  [[nodiscard]] std::optional<leftovers> close(const share_session_key& key, std::optional<std::uint64_t> id);
   [[nodiscard]] std::size_t size() const { return sessions_.size(); }
 
  private:

@@ -245,6 +245,15 @@ TEST_F(ShareGroupsTest, RefusesWrongSessionsAndAcknowledgements) {
   EXPECT_EQ(fetch(first), name(errc::invalid_share_session_epoch));
 }
 
+TEST_F(ShareGroupsTest, ReleasesTheJobsOfAMemberThatHasReconnected) {
+  member worker = join("worker");
+  EXPECT_EQ(fetch(worker), "0-2/1 ");
+  worker.epoch = 0;
+  EXPECT_EQ(fetch(worker), "") << "a new session on the same connection keeps them";
+  member again{worker.id, on_client(testing::test_client::connect(client_.core(), {"broker", 9092})).value()};
+  EXPECT_EQ(fetch(again), "0-2/2 ");
+}
+
 TEST_F(ShareGroupsTest, WaitsForMinBytesUntilTheTimeout) {
   member first = join("first");
   const auto before = world_.now();

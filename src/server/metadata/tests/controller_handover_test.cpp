@@ -62,6 +62,7 @@ class ControllerHandover : public cluster {
     std::array<std::byte, sizeof(std::int32_t)> named{};
     bytes::store_be(named.data(), successor.value_or(0));
     if (successor) p.unknown_tags.push_back({.tag = successor_tag, .data = named});
+    if (announces_early_records_) p.unknown_tags.push_back({.tag = early_records_tag, .data = {}});
     append(controller_->alter_partition(r, now_ms_));
   }
   wire::protocol::broker_heartbeat_response report(std::int32_t id, disk_pace pace, bool wants_shutdown = false) {
@@ -76,7 +77,45 @@ class ControllerHandover : public cluster {
     r.unknown_tags.push_back({.tag = disk_reports_tag, .data = disks});
     return append(controller_->heartbeat(r, now_ms_, arena_)).response;
   }
+
+  bool announces_early_records_ = false;
 };
+
+/// Broker 1 has led with acks=1 while brokers 3 and 2 stopped, and has then stopped too.
+class StoppedReplicas : public ControllerHandover {
+ protected:
+  StoppedReplicas() {
+    announces_early_records_ = true;
+    propose({1, 2, 3});
+    for (const std::int32_t id : {3, 2, 1, 1}) heartbeat(id, true);
+  }
+  void restart(std::int32_t id, bool is_clean) {
+    auto r = registration(id, 2);
+    if (is_clean) r.previous_broker_epoch = controller_->latest().find_broker(broker_id(id))->epoch;
+    ASSERT_EQ(append(controller_->register_broker(r, now_ms_)).response.error_code, errc::none);
+    heartbeat(id);
+    heartbeat(id);
+  }
+};
+
+TEST_F(StoppedReplicas, WaitForTheLastLeader) {
+  restart(2, true);
+  EXPECT_EQ(state().leader, no_broker);
+  restart(1, true);
+  EXPECT_EQ(state().leader, broker_id(1));
+}
+
+TEST_F(StoppedReplicas, DoNotWaitForALeaderThatHasCrashed) {
+  restart(2, true);
+  restart(1, false);
+  EXPECT_EQ(state().leader, broker_id(2));
+}
+
+TEST_F(StoppedReplicas, StopWaitingAtAnUncleanElection) {
+  restart(2, true);
+  append(controller_->elect_leaders({.election_type = 1, .topic_partitions = std::nullopt}, now_ms_, arena_));
+  EXPECT_EQ(state().leader, broker_id(2));
+}
 
 TEST_F(ControllerHandover, AnElectionWaitsForTheLeaderToNameItsSuccessor) {
   reassign(numbers{2, 1, 3});

@@ -109,9 +109,10 @@ offset offset_limit_of(const recovery_state& state, std::size_t index) {
 }
 
 /// The base offset of a whole batch, which its checksum doesn't cover. If the stated one is impossible, the next batch
-/// may show the right one. Nothing if it doesn't.
+/// may show the right one, and for the last batch the log's known end may. Nothing if they don't.
 result<std::optional<offset>> find_base_offset(const recovery_state& state, const wire::batch_view& batch,
-                                               std::size_t in, rt::file& file, std::uint64_t next_position) {
+                                               std::size_t in, rt::file& file, std::uint64_t next_position,
+                                               offset known) {
   const offset says = batch.base_offset();
   const bool can_be = says >= state.out.log_end && batch.last_offset() < offset_limit_of(state, in);
   if (can_be && says == state.out.log_end) return says;
@@ -119,9 +120,10 @@ result<std::optional<offset>> find_base_offset(const recovery_state& state, cons
   if (!there && !is_damage(there.error())) return std::unexpected<error>(there.error());
   offset next = there && *there ? (*there)->base : no_end;
   if (next == no_end && in + 1 < state.out.segments.size()) next = state.out.segments[in + 1]->base;
+  const offset last = state.out.log_end + batch.last_offset_delta();
+  if (next == no_end && last + 1 == known) next = known;
   // Compaction leaves gaps, so it may begin later than the one before ends.
   if (can_be && batch.last_offset() < next) return says;
-  const offset last = state.out.log_end + batch.last_offset_delta();
   if (next != no_end && last < next && last < offset_limit_of(state, in) && !batch.is_legacy())
     return state.out.log_end;
   return can_be ? std::optional(says) : std::nullopt;
@@ -175,7 +177,8 @@ struct valid_part {
 };
 
 /// Checks and applies the batches from `start` on, up to the first invalid one.
-result<valid_part> check_batches(recovery_state& state, std::size_t index, rt::file& file, std::uint64_t start) {
+result<valid_part> check_batches(recovery_state& state, std::size_t index, rt::file& file, std::uint64_t start,
+                                 offset known) {
   segment& one = *state.out.segments[index];
   batch_walk walk(file, start, one.size);
   std::string why = "the last batch is cut short";
@@ -195,7 +198,7 @@ result<valid_part> check_batches(recovery_state& state, std::size_t index, rt::f
                                                           : result<bool>(batch.is_crc_ok()));
     std::optional<offset> begins;
     if (is_whole) {
-      MOLDAU_TRY_ASSIGN(begins, find_base_offset(state, batch, index, file, walk.next_position()));
+      MOLDAU_TRY_ASSIGN(begins, find_base_offset(state, batch, index, file, walk.next_position(), known));
     }
     if (!begins) {
       why = is_whole ? "a batch's offset is wrong" : "a batch's checksum is wrong";
@@ -273,7 +276,7 @@ result<void> recover_segment(recovery_state& state, std::size_t index, offset kn
     MOLDAU_TRY(state.bulk != nullptr ? state.bulk->adopt(*file, one.path(names::log)) : file->sync_data());
     if (start < one.size) evict_tail(*file, start, one.size);
   }
-  MOLDAU_TRY_ASSIGN(const valid_part valid, check_batches(state, index, *file, start));
+  MOLDAU_TRY_ASSIGN(const valid_part valid, check_batches(state, index, *file, start, known));
   MOLDAU_ASSERT(start <= valid.end && valid.end <= one.size);
   state.out.recovered_bytes += valid.end - start;
   if (valid.end < one.size) MOLDAU_TRY(cut_tail(state, index, *file, valid));

@@ -322,8 +322,8 @@ TEST_F(damaged_log, PutsBackABatchWhoseOffsetIsWrong) {
                           {.clean = false, .recovery_point = first + 3, .must_reach = offset(0)},
                           {.clean = true, .recovery_point = offset(records), .must_reach = offset(0)}};
   for (const start& how : starts) {
-    // Nobody can tell that the last one is too high.
-    for (std::size_t i = 0; i + 1 < batches.size(); ++i) {
+    // After a crash, nobody can tell that the last one is too high.
+    for (std::size_t i = 0; i + (how.clean ? 0 : 1) < batches.size(); ++i) {
       for (std::uint64_t byte = 0; byte < 8; ++byte) {
         for (const int flipped : {1, 0x80}) {
           SCOPED_TRACE(::testing::Message() << "clean " << how.clean << ", from " << how.recovery_point.value()
