@@ -177,12 +177,15 @@ class HandoverTest : public ReplicationTest {
     EXPECT_EQ(append(1, "early", false), errc::none);
     of(1).note_early_records(offset(1));
     settle();
+    EXPECT_THAT(std::exchange(proposals, {}), ElementsAre(::testing::Field(&isr_proposal::has_early_records, true)));
+    tell(false);
   }
 
   void tell(bool is_handing_over) {
     assignment now = of(1).state();
     now.partition_epoch = ++partition_epoch;
     now.is_handing_over = is_handing_over;
+    now.has_early_records = true;
     simulator.run(host, of(1).assume(now));
   }
 };
@@ -216,6 +219,16 @@ TEST_F(HandoverTest, AControllerThatIgnoresTheSuccessorEndsTheHandover) {
   catch_up(2, 1);
   of(1).decided({.error = errc::operation_not_attempted, .now = {.partition_epoch = partition_epoch}});
   EXPECT_FALSE(of(1).is_leaving());
+}
+
+TEST_F(ReplicationTest, EarlyRecordsAreAnnouncedOnceToAControllerThatIgnoresThem) {
+  elect(1, 0, {1, 2, 3});
+  for (const std::int64_t end : {1, 2}) {
+    EXPECT_EQ(append(1, "early", false), errc::none);
+    of(1).note_early_records(offset(end));
+    of(1).decided({.error = errc::operation_not_attempted, .now = {.partition_epoch = partition_epoch}});
+  }
+  EXPECT_EQ(proposals.size(), 1U);
 }
 
 TEST_F(HandoverTest, AStoppingLeaderNamesAnyFollowerThatHasEverything) {

@@ -109,10 +109,9 @@ offset offset_limit_of(const recovery_state& state, std::size_t index) {
 }
 
 /// The base offset of a whole batch, which its checksum doesn't cover. If the stated one is impossible, the next batch
-/// may show the right one, and for the last batch the log's known end may. Nothing if they don't.
+/// may show the right one, and for the last batch the recovery point may. Nothing if they don't.
 result<std::optional<offset>> find_base_offset(const recovery_state& state, const wire::batch_view& batch,
-                                               std::size_t in, rt::file& file, std::uint64_t next_position,
-                                               offset known) {
+                                               std::size_t in, rt::file& file, std::uint64_t next_position) {
   const offset says = batch.base_offset();
   const bool can_be = says >= state.out.log_end && batch.last_offset() < offset_limit_of(state, in);
   if (can_be && says == state.out.log_end) return says;
@@ -121,7 +120,7 @@ result<std::optional<offset>> find_base_offset(const recovery_state& state, cons
   offset next = there && *there ? (*there)->base : no_end;
   if (next == no_end && in + 1 < state.out.segments.size()) next = state.out.segments[in + 1]->base;
   const offset last = state.out.log_end + batch.last_offset_delta();
-  if (next == no_end && last + 1 == known) next = known;
+  if (next == no_end && last + 1 == state.options.recovery_point) next = last + 1;
   // Compaction leaves gaps, so it may begin later than the one before ends.
   if (can_be && batch.last_offset() < next) return says;
   if (next != no_end && last < next && last < offset_limit_of(state, in) && !batch.is_legacy())
@@ -177,8 +176,7 @@ struct valid_part {
 };
 
 /// Checks and applies the batches from `start` on, up to the first invalid one.
-result<valid_part> check_batches(recovery_state& state, std::size_t index, rt::file& file, std::uint64_t start,
-                                 offset known) {
+result<valid_part> check_batches(recovery_state& state, std::size_t index, rt::file& file, std::uint64_t start) {
   segment& one = *state.out.segments[index];
   batch_walk walk(file, start, one.size);
   std::string why = "the last batch is cut short";
@@ -198,7 +196,7 @@ result<valid_part> check_batches(recovery_state& state, std::size_t index, rt::f
                                                           : result<bool>(batch.is_crc_ok()));
     std::optional<offset> begins;
     if (is_whole) {
-      MOLDAU_TRY_ASSIGN(begins, find_base_offset(state, batch, index, file, walk.next_position(), known));
+      MOLDAU_TRY_ASSIGN(begins, find_base_offset(state, batch, index, file, walk.next_position()));
     }
     if (!begins) {
       why = is_whole ? "a batch's offset is wrong" : "a batch's checksum is wrong";
@@ -276,7 +274,7 @@ result<void> recover_segment(recovery_state& state, std::size_t index, offset kn
     MOLDAU_TRY(state.bulk != nullptr ? state.bulk->adopt(*file, one.path(names::log)) : file->sync_data());
     if (start < one.size) evict_tail(*file, start, one.size);
   }
-  MOLDAU_TRY_ASSIGN(const valid_part valid, check_batches(state, index, *file, start, known));
+  MOLDAU_TRY_ASSIGN(const valid_part valid, check_batches(state, index, *file, start));
   MOLDAU_ASSERT(start <= valid.end && valid.end <= one.size);
   state.out.recovered_bytes += valid.end - start;
   if (valid.end < one.size) MOLDAU_TRY(cut_tail(state, index, *file, valid));

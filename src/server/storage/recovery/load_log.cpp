@@ -76,6 +76,9 @@ result<void> open_clean(recovery_state& state) {
                    state.out.directory);
     return recover(state, last.base);
   }
+  // No checksum covers the last batch's base offset, but a clean stop notes the log's end.
+  const offset noted_end = state.options.recovery_point;
+  if (noted_end > last.base && state.out.log_end > noted_end) return recover(state, noted_end);
   MOLDAU_TRY(load_producers(state, std::min(state.out.log_end, indexed)));
   // A clean stop leaves a snapshot at the end. Without it, the indexes may be stale too.
   if (state.checks_files() && last.size > 0 && state.out.producers.map_end() < state.out.log_end)
