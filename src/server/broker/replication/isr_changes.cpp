@@ -64,11 +64,12 @@ rt::task<bool> isr_changes::send(const proposals& what) {
     for (const auto& [id, epoch] : one.in_sync) {
       partition.new_isr_with_epochs.push_back({.broker_id = id, .broker_epoch = epoch});
     }
-    if (one.has_early_records) partition.unknown_tags.push_back({.tag = metadata::early_records_tag, .data = {}});
     if (one.successor) {
       bytes::store_be(successors.emplace_back().data(), one.successor->value());
       partition.unknown_tags.push_back({.tag = metadata::successor_tag, .data = successors.back()});
     }
+    static_assert(metadata::successor_tag < metadata::early_records_tag, "tagged fields must be in rising order");
+    if (one.has_early_records) partition.unknown_tags.push_back({.tag = metadata::early_records_tag, .data = {}});
   }
   const auto answer = co_await around_.ask(request);
   if (!answer || answer->message.error_code != errc::none) co_return false;

@@ -213,11 +213,13 @@ TEST_F(ShareGroupsTest, KeepsOutcomesThroughPruningAndARestart) {
   EXPECT_EQ(fetch(second), "0-0/2 ");
 }
 
-TEST_F(ShareGroupsTest, ReleasesRecordsWithTheConnectionButNotWithAReplacedOne) {
+TEST_F(ShareGroupsTest, ReleasesRecordsWhenTheirConnectionEndsOrIsReplaced) {
   std::optional<member> old = join("same");
   EXPECT_EQ(fetch(*old), "0-2/1 ");
+  old->epoch = 0;
+  EXPECT_EQ(fetch(*old), "") << "a new session on the same connection keeps them";
   std::optional<member> replacement = join("same");
-  fetch(*replacement);
+  EXPECT_EQ(fetch(*replacement), "0-2/2 ");
   produce_values("t", {"d"});
   EXPECT_EQ(fetch(*replacement), "3-3/1 ");
   old.reset();
@@ -225,7 +227,7 @@ TEST_F(ShareGroupsTest, ReleasesRecordsWithTheConnectionButNotWithAReplacedOne) 
   EXPECT_EQ(fetch(other), "");
   replacement.reset();
   world_.run_for(100ms);
-  EXPECT_EQ(fetch(other), "0-3/2 ");
+  EXPECT_EQ(fetch(other), "0-2/3 3-3/2 ");
 }
 
 TEST_F(ShareGroupsTest, RefusesWrongSessionsAndAcknowledgements) {
@@ -243,15 +245,6 @@ TEST_F(ShareGroupsTest, RefusesWrongSessionsAndAcknowledgements) {
   EXPECT_EQ(acknowledge(first, 0, 0, {9}), errc::invalid_request);
   ++first.epoch;
   EXPECT_EQ(fetch(first), name(errc::invalid_share_session_epoch));
-}
-
-TEST_F(ShareGroupsTest, ReleasesTheJobsOfAMemberThatHasReconnected) {
-  member worker = join("worker");
-  EXPECT_EQ(fetch(worker), "0-2/1 ");
-  worker.epoch = 0;
-  EXPECT_EQ(fetch(worker), "") << "a new session on the same connection keeps them";
-  member again{worker.id, on_client(testing::test_client::connect(client_.core(), {"broker", 9092})).value()};
-  EXPECT_EQ(fetch(again), "0-2/2 ");
 }
 
 TEST_F(ShareGroupsTest, WaitsForMinBytesUntilTheTimeout) {
