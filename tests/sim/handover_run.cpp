@@ -6,6 +6,7 @@
 #include <array>
 #include <chrono>
 #include <cstddef>
+#include <cstdint>
 #include <deque>
 #include <functional>
 #include <optional>
@@ -24,12 +25,17 @@ namespace {
 
 using namespace std::chrono_literals;
 
+/// With small fetches, a slow follower lacks records, and hasn't only failed to sync them.
+std::string properties_for(std::uint64_t seed) {
+  return fmt::format("replica.lag.time.max.ms=30000\nlog.flush.ack={}\nreplica.fetch.response.max.bytes={}\n",
+                     seed % 7 != 6, seed % 3 == 0 ? 1'000'000 : 20'000);
+}
+
 class handover_run {
  public:
   explicit handover_run(testing::sim::simulator& world)
       : world_(world),
-        brokers_(world, nodes, fmt::format("replica.lag.time.max.ms=30000\nlog.flush.ack={}\n", world.seed() % 7 != 6),
-                 found_),
+        brokers_(world, nodes, properties_for(world.seed()), found_),
         operator_(world, brokers_, found_) {}
   handover_run(const handover_run&) = delete;
   handover_run& operator=(const handover_run&) = delete;
@@ -107,7 +113,7 @@ class handover_run {
     topic_ = topics.at(world_.random().below(topics.size()));
     for (const std::size_t node : followers()) {
       if (world_.random().chance(0.6)) {
-        brokers_.at(node).host().disk().faults().bytes_per_second = world_.random().between(100'000, 400'000);
+        brokers_.at(node).host().disk().faults().bytes_per_second = world_.random().between(50'000, 300'000);
       }
     }
     brokers_.live(std::chrono::milliseconds(world_.random().between(0, 3'000)));

@@ -138,13 +138,12 @@ class builder {
                                                                       : early_records::written;
   }
 
-  /// The last leader, if no other replica is sure to have its early records. After a crash those may be lost anyway, so
-  /// then there is none.
+  /// The last leader, if no other replica is sure to have its early records. Once it has crashed, they may be lost
+  /// anyway.
   [[nodiscard]] broker_id find_awaited_leader() const {
     if (!isr_.empty() || find_early_records() != early_records::only_on_leader) return no_broker;
     const broker_id last = before_.leader != no_broker || last_known_.empty() ? before_.leader : last_known_.front();
-    const bool has_crashed_replica = !without_replicas(last_known_, {last}).empty();
-    return has_replica(elr_, last) && !has_crashed_replica ? last : no_broker;
+    return has_replica(elr_, last) ? last : no_broker;
   }
 
   /// The leader, and whether it may lack acknowledged records.

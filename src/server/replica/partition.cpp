@@ -342,6 +342,8 @@ rt::task<result<offset>> partition::await_low_watermark(offset wanted, rt::time_
 
 void partition::look_for_laggards() {
   if (!leads_ || closed_) return;
+  // The controller may have been replaced by one that takes note of early records.
+  announced_in_ = -1;
   propose(leadership_.without_laggards(log_.log_end(), world_.now()));
   // One that lags behind may have been waited for as one about to join.
   find_high_watermark();

@@ -152,9 +152,14 @@ class StoppedCluster : public SlowNode {
   StoppedCluster() {
     create("early", {0, 1, 2});
     create("committed", {0, 1, 2});
+    create("late", {0, 1, 2});
     write({.topic = "early"});
     write({.topic = "committed", .acks = -1});
-    for (std::size_t node = 0; node < 3; ++node) stop(node);
+    stop(0);
+    stop(1);
+    write({.topic = "late"});
+    stop(2);
+    EXPECT_EQ(writers.back().acknowledgements().size(), 0U) << "no controller could take note of them";
     brokers.at(0).restart();
     brokers.at(1).restart();
     brokers.live(1min);

@@ -145,6 +145,25 @@ rt::task<void> await_handover(shard& there, topic_id_partition id, rt::time_poin
   }
 }
 
+/// A partition's first early records are safe from a stop of the whole cluster once the controller knows of them, or
+/// they are committed (metadata/handover.hpp).
+bool is_announcing(const replica::partition& partition, offset end) {
+  return !partition.state().has_early_records && partition.followers().has_open_proposal() &&
+         partition.high_watermark() < end;
+}
+
+/// Runs on the partition's core.
+rt::task<result<void>> await_announcement(shard& there, const replica::partition& partition, offset end,
+                                          leader_epoch epoch, rt::time_point deadline) {
+  constexpr auto check_interval = std::chrono::milliseconds(2);
+  while (partition.leads() && partition.epoch() == epoch && !there.stopping()) {
+    if (!is_announcing(partition, end)) co_return result<void>{};
+    if (there.world().now() >= deadline) co_return fail(errc::request_timed_out);
+    co_await there.world().sleep_for(check_interval);
+  }
+  co_return fail(errc::not_leader_or_follower);
+}
+
 /// Runs on the entries' core, and waits for one turn at each disk that has too many unsynced bytes. The request keeps
 /// its memory meanwhile, so its batches are refused if their disk hangs.
 rt::task<void> await_disk_turns(shard& there, const pooled_vector<entry*>& entries) {
@@ -620,7 +639,10 @@ rt::task<void> produce_call::append_on(unsigned core, pooled_vector<entry*> entr
                                   (there.owner().watchdog().is_crawling(a.partition->log().directory()) &&
                                    !a.partition->is_under_min_in_sync())));
       result<void> done;
-      if (!awaits_commit && message_.acks == 1 && a.adds_to_overload && !a.partition->is_under_min_in_sync()) {
+      if (!awaits_commit && message_.acks == 1 && is_announcing(*a.partition, a.end)) {
+        done = co_await await_announcement(there, *a.partition, a.end, a.epoch, deadline);
+      }
+      if (done && !awaits_commit && message_.acks == 1 && a.adds_to_overload && !a.partition->is_under_min_in_sync()) {
         // The followers are seconds behind already. With more, they couldn't catch up in the time of a handover.
         done = co_await a.partition->await_committed(a.end, a.epoch, overload_deadline);
         if (!done && done.error().code == errc::request_timed_out) done = {};

@@ -89,8 +89,9 @@ class StoppedReplicas : public ControllerHandover {
     propose({1, 2, 3});
     for (const std::int32_t id : {3, 2, 1, 1}) heartbeat(id, true);
   }
-  void restart(std::int32_t id, bool is_clean) {
-    auto r = registration(id, 2);
+  void restart(std::int32_t id, bool is_clean, std::uint8_t incarnation = 2) {
+    controller_->broker_disconnected(broker_id(id));
+    auto r = registration(id, incarnation);
     if (is_clean) r.previous_broker_epoch = controller_->latest().find_broker(broker_id(id))->epoch;
     ASSERT_EQ(append(controller_->register_broker(r, now_ms_)).response.error_code, errc::none);
     heartbeat(id);
@@ -100,6 +101,8 @@ class StoppedReplicas : public ControllerHandover {
 
 TEST_F(StoppedReplicas, WaitForTheLastLeader) {
   restart(2, true);
+  EXPECT_EQ(state().leader, no_broker);
+  restart(2, false, 3);
   EXPECT_EQ(state().leader, no_broker);
   restart(1, true);
   EXPECT_EQ(state().leader, broker_id(1));
