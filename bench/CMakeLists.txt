@@ -13,8 +13,8 @@ add_executable(bench_client EXCLUDE_FROM_ALL client/main.cpp client/allocations.
 target_include_directories(bench_client PRIVATE ${CMAKE_SOURCE_DIR})
 target_link_libraries(bench_client PRIVATE moldau_client moldau_client_factory Threads::Threads fmt::fmt)
 
-add_executable(bench_streams EXCLUDE_FROM_ALL streams/main.cpp streams/pass.cpp streams/topics.cpp streams/workload.cpp streams/failover.cpp
-               streams/nexmark/generator.cpp streams/nexmark/json_lines.cpp streams/nexmark/model.cpp streams/nexmark/queries.cpp client/usage.cpp client/values.cpp)
+add_executable(bench_streams EXCLUDE_FROM_ALL streams/main.cpp streams/pass.cpp streams/prompt.cpp streams/topics.cpp streams/workload.cpp
+               streams/failover.cpp streams/nexmark/generator.cpp streams/nexmark/json_lines.cpp streams/nexmark/model.cpp streams/nexmark/queries.cpp client/usage.cpp client/values.cpp)
 target_include_directories(bench_streams PRIVATE ${CMAKE_SOURCE_DIR})
 target_link_libraries(bench_streams PRIVATE moldau_streams moldau_client_factory Threads::Threads fmt::fmt)
 

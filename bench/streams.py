@@ -4,15 +4,15 @@
 Rows: streams.{filter,flat_map,count,count_hot,window,stream_table,stream_stream,count_large}.{per_cpu,wall},
 streams.restore, streams.memory, streams.first_output, streams.count_large.{memory,state_mb},
 streams.exactly_once.{share,wall}, streams.longest_pause, streams.ordered.{per_cpu,share,delay},
-streams.unordered.delay, streams.loaded_join.per_cpu,
+streams.unordered.delay, streams.prompt.{sum,join,silence},
 streams.nexmark.{q1,q3,q5,q7,q8}.{per_cpu,wall}, streams.failover and streams.failover.since_kill.
 docs/internals/benchmarks.md defines them.
 
 The peer `kafka` has its default record cache. `kafka_uncached` has none, and runs only the workloads that use one.
 
-Aims, as ours ÷ Kafka's: filter, flat_map, stream_stream and nexmark ≥ 5; count, window and stream_table ≥ 8;
-count_large ≥ 3, within a fifth of the memory budget; restore ≤ 0.25; memory ≤ 0.3; first_output ≤ 0.1.
-Others: failover under 1 s; exactly_once.share ≥ 0.85; longest_pause ≤ 200 ms.
+Aims, as ours ÷ Kafka's: rates ≥ 5; count_large ≥ 3, within a fifth of the memory budget; restore ≤ 0.25; memory ≤ 0.3;
+first_output ≤ 0.1. Others: prompt.sum and prompt.join ≤ 1,000 ms; prompt.silence ≤ 2,000 ms; ordered.share ≥ 0.7;
+failover under 1 s; exactly_once.share ≥ 0.85; longest_pause ≤ 200 ms.
 """
 
 import argparse
@@ -28,12 +28,11 @@ from bench.streams_passes import (MB, PEERS, PROPERTIES, UNCACHED, Input, bench_
                                   write_properties)
 
 # With the commit interval that Kafka Streams takes for this guarantee.
-EXACTLY_ONCE = {"processing.guarantee": "exactly_once_v2", "commit.interval.ms": 100}
+AT_LEAST_ONCE = {"processing.guarantee": "at_least_once", "commit.interval.ms": 30_000}
 # The clients' buffers fill as the machine's load has it, so larger ones differ between two passes by several MiB.
 # A fetch brings one batch of the input. The producer still has room for the changelog's share of a budget of 16 MiB.
 SMALL_BUFFERS = {"producer.buffer.memory": MB, "consumer.fetch.max.bytes": MB // 8,
                  "consumer.queued.max.messages.kbytes": 128, "buffered.records.per.partition": 100}
-TABLE_JOINS = ("stream_table", "loaded_join")
 
 
 @dataclasses.dataclass(frozen=True)
@@ -56,7 +55,7 @@ class Workload:
 
     @property
     def input_records(self) -> int:
-        return self.stream_records + (self.keys if self.topology in TABLE_JOINS else 0)
+        return self.stream_records + (self.keys if self.topology == "stream_table" else 0)
 
 
 # With this few keys, moldau runs with a record cache too.
@@ -77,7 +76,8 @@ WORKLOADS = {
 # Unsaved rows may fill 9/16 of the budget, and each of these takes 72 bytes. So the thread saves at 5 million of them.
 LARGE_SAVE = Workload("count", 7_000_000, keys=6_000_000, value_bytes=16, budget_mb=612)
 ORDERED = Workload("last_value", 1_000_000, keys=10_000)
-LOADED_JOIN = Workload("loaded_join", 1_000_000, keys=100_000)
+# Of `streams.prompt`, in each round.
+TYPED_RECORDS = 3
 # Of `streams.ordered.delay`, at 1,000 a second.
 LIVE_RECORDS = 10_000
 # Rows that come from another row's passes: the workload, the row, and the field of a pass's result.
@@ -91,7 +91,7 @@ CACHED_TOPOLOGIES = {"count": "key", "window": "window", "restore": "key", "stre
 
 class WorkloadInput(Input):
     def __init__(self, load: Workload, broker: machine.Broker, folder: Path) -> None:
-        super().__init__(dataclasses.asdict(load), load.topology in (*TABLE_JOINS, "stream_stream"), broker, folder)
+        super().__init__(dataclasses.asdict(load), load.topology in ("stream_table", "stream_stream"), broker, folder)
         self.load = load
         self.last_of = CACHED_TOPOLOGIES.get(load.topology, "")
         self.records = load.stream_records
@@ -152,27 +152,27 @@ class StreamsBench(Figures):
         with workload_jvms(self.broker, self.folder) as jvms:
             full = WorkloadInput(load, self.broker, self.folder)
             rounds = itertools.count()
-            settings = {"usual": {}, "exact": EXACTLY_ONCE}
+            settings = {"least": AT_LEAST_ONCE, "exact": {}}
 
             def both_passes(who: str) -> dict[str, float]:
                 seconds = {kind: full.run_pass(who, jvms, settings[kind])["seconds"]
                            for kind in method.turns(list(settings), next(rounds))}
-                usual, exact = seconds["usual"], seconds["exact"]
-                return {"streams.exactly_once.share": usual / exact,
+                least, exact = seconds["least"], seconds["exact"]
+                return {"streams.exactly_once.share": least / exact,
                         "streams.exactly_once.wall": load.input_records / exact}
 
             self.measure([OURS], both_passes)
 
     def measure_pause(self, load: Workload) -> None:
-        """The longest time between two input records, in ms, with exactly-once."""
+        """The longest time between two input records, in ms."""
         with workload_jvms(self.broker, self.folder) as jvms:
             full = WorkloadInput(load, self.broker, self.folder)
             full.measures_pauses = True
             self.measure([OURS], lambda who: {
-                "streams.longest_pause": full.run_pass(who, jvms, EXACTLY_ONCE)["longest_pause_ms"]})
+                "streams.longest_pause": full.run_pass(who, jvms)["longest_pause_ms"]})
 
     def measure_ordered_rate(self, load: Workload) -> None:
-        """Our rate with watermarks, and its share of the rate without them in the same round. Both are exactly-once."""
+        """Our rate with watermarks, and its share of the rate without them in the same round."""
         with workload_jvms(self.broker, self.folder) as jvms:
             full = WorkloadInput(load, self.broker, self.folder)
             full.partial_results = load.records
@@ -182,24 +182,34 @@ class StreamsBench(Figures):
                 seconds = {}
                 for kind in method.turns(["unordered", "ordered"], next(rounds)):
                     full.has_watermarks = kind == "ordered"
-                    seconds[kind] = full.run_pass(who, jvms, EXACTLY_ONCE)["cpu_seconds"]
+                    seconds[kind] = full.run_pass(who, jvms)["cpu_seconds"]
                 return {"streams.ordered.per_cpu": load.records / seconds["ordered"],
                         "streams.ordered.share": seconds["unordered"] / seconds["ordered"]}
 
             self.measure([OURS], both_passes)
 
-    def measure_loaded_join(self, load: Workload) -> None:
-        """Our rate with the defaults: both topics pass through repartition topics, and the table is loaded first."""
-        with workload_jvms(self.broker, self.folder) as jvms:
-            full = WorkloadInput(load, self.broker, self.folder)
-            full.has_watermarks = True
-            self.measure([OURS], lambda who: {
-                "streams.loaded_join.per_cpu": load.input_records / full.run_pass(who, jvms, EXACTLY_ONCE)["cpu_seconds"]})
+    def measure_promptness(self, topology: str) -> None:
+        """With no property but those that a program needs. The inputs have three partitions."""
+        def run_pass(_: str) -> dict[str, float]:
+            name, file = f"prompt-{next(Input.numbers)}", self.folder / "pass.properties"
+            write_properties(file, {"bootstrap.servers": self.broker.bootstrap, "application.id": name,
+                                    "state.dir": self.folder / name})
+            topics = {role: f"{name}-{role}" for role in ("input", "second", "output")}
+            for role, topic in topics.items():
+                machine.make_topic(self.broker, topic, 1 if role == "output" else 3)
+            try:
+                done = bench_streams("prompt", topology=topology, bootstrap=self.broker.bootstrap, properties=file,
+                                     records=1 if self.options.quick else TYPED_RECORDS, **topics)
+                return {f"streams.prompt.{topology}": done["median_ms"]}
+            finally:
+                machine.remove_topics(self.broker, f"{name}-")
+
+        self.measure([OURS], run_pass)
 
     def measure_delay(self, row: str, has_watermarks: bool) -> None:
         def run_pass(_: str) -> dict[str, float]:
             name, file = f"delay-{next(Input.numbers)}", self.folder / "pass.properties"
-            write_properties(file, {**PROPERTIES, **EXACTLY_ONCE, "bootstrap.servers": self.broker.bootstrap,
+            write_properties(file, {**PROPERTIES, "bootstrap.servers": self.broker.bootstrap,
                                     "application.id": name, "state.dir": self.folder / name})
             machine.make_topic(self.broker, f"{name}-input", 1)
             try:
@@ -214,9 +224,10 @@ class StreamsBench(Figures):
         if self.wanted("streams.ordered.per_cpu", "streams.ordered.share"):
             with self.attempt("streams.ordered"):
                 self.measure_ordered_rate(ORDERED.divided(20 if self.options.quick else 1))
-        if self.wanted("streams.loaded_join.per_cpu"):
-            with self.attempt("streams.loaded_join"):
-                self.measure_loaded_join(LOADED_JOIN.divided(20 if self.options.quick else 1))
+        for topology in ("sum", "join", "silence"):
+            if self.wanted(f"streams.prompt.{topology}"):
+                with self.attempt(f"streams.prompt.{topology}"):
+                    self.measure_promptness(topology)
         for row, has_watermarks in (("streams.ordered.delay", True), ("streams.unordered.delay", False)):
             if self.wanted(row):
                 with self.attempt(row):

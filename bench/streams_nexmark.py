@@ -45,6 +45,8 @@ class NexmarkInput(Input):
         self.name = name
         self.records = self.expected["input_records"]
         self.partial_results = self.expected["partial_results"]
+        # A pass must end with its input, but watermarks would hold the last partial results until later windows close.
+        self.has_watermarks = self.partial_results == 0
         self.pass_mb = 256 * self.records // MB
 
     def measure_pass(self, who: str, jvms: Jvms) -> dict[str, float]:

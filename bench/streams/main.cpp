@@ -5,6 +5,7 @@
 //   bench_streams digest --bootstrap B --topic T                       prints the digest of a topic's partition 0
 //   bench_streams json --kind person|auction|bid --events N ...        prints Nexmark's events for bench/views.py
 //   bench_streams pass | delay ...                                     see pass.hpp
+//   bench_streams prompt ...                                           see prompt.hpp
 //   bench_streams instance | increment | check-counts ...              see failover.hpp
 //
 // WORKLOAD is --topology NAME --keys N --records N [--key-bytes N] [--value-bytes N] --start-ms N,
@@ -25,6 +26,7 @@
 #include "bench/streams/nexmark/json_lines.hpp"
 #include "bench/streams/nexmark/model.hpp"
 #include "bench/streams/pass.hpp"
+#include "bench/streams/prompt.hpp"
 #include "bench/streams/topics.hpp"
 #include "bench/streams/workload.hpp"
 
@@ -122,6 +124,8 @@ int main(int argc, char** argv) {
     run_pass(given);
   } else if (command == "delay") {
     measure_delay(given);
+  } else if (command == "prompt") {
+    measure_promptness(given);
   } else if (command == "instance") {
     run_instance(given);
   } else if (command == "increment") {
@@ -129,6 +133,6 @@ int main(int argc, char** argv) {
   } else if (command == "check-counts") {
     check_counts(given);
   } else {
-    give_up("the commands are fill, expect, digest, json, pass, delay, instance, increment and check-counts");
+    give_up("the commands are fill, expect, digest, json, pass, delay, prompt, instance, increment and check-counts");
   }
 }
