@@ -29,7 +29,7 @@ struct throwing_serde {
 };
 
 TEST(StreamsFailures, ExceptionsOfSerdesAndExtractorsReachTheHandler) {
-  builder flow({.watermarks = false});
+  builder flow;
   const source_options timed{.timestamp_of = [](const record_view& record, std::int64_t) -> std::int64_t {
     if (as_text(*record.value) == "timeless") throw std::runtime_error("no time");
     return 1;
@@ -46,7 +46,7 @@ TEST(StreamsFailures, ExceptionsOfSerdesAndExtractorsReachTheHandler) {
 }
 
 TEST(StreamsFailures, NoPolicySkipsARecordWhoseSerdeCanNotReachItsRegistry) {
-  builder flow({.watermarks = false});
+  builder flow;
   flow.table<std::string, std::string>("in", serde<std::string>(), throwing_serde()).to_stream().to("out");
   one_task running(flow.graph());
   running.decision = on_error::skip;
@@ -59,7 +59,7 @@ TEST(StreamsFailures, NoPolicySkipsARecordWhoseSerdeCanNotReachItsRegistry) {
 }
 
 TEST(StreamsFailures, ATableIsNotRestoredWithRecordsThatItsSourceLeftOut) {
-  builder flow({.watermarks = false});
+  builder flow;
   flow.table<std::string, std::string>("in", serde<std::string>(), throwing_serde()).to_stream().to("out");
   one_task running(flow.graph());
   const task::input& input = *running.running().find_input("in");
@@ -73,7 +73,7 @@ TEST(StreamsFailures, ATableIsNotRestoredWithRecordsThatItsSourceLeftOut) {
 
 template <typename Add>
 std::string sum_with(Add add) {
-  builder flow({.watermarks = false});
+  builder flow;
   flow.stream<std::string, std::string>("in")
       .map_values([](const std::string& text) { return std::int64_t{std::stoi(text)}; })
       .group_by_key()

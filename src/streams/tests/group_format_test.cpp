@@ -71,7 +71,7 @@ TEST(GroupFormat, AStoredAssignmentOfVersionOneHasNoOutlines) {
 }
 
 TEST(GroupAssignment, AMemberThatNamesNoTopologyGetsNoTasks) {
-  builder flow({.watermarks = false});
+  builder flow;
   flow.stream<std::string, std::string>("a").to("out");
   const application_plan plan = plan_application(flow.graph(), "app", {{"a", 4}}).value();
   const subscription_info leader{.settings = member_settings(), .outline = outline_of(plan)};

@@ -41,7 +41,7 @@ bool is_subsequence(const std::vector<sent_record>& part, const std::vector<sent
 }
 
 TEST(RecordCache, ForwardsTheLatestResultOfEachKeyAtACommit) {
-  builder flow({.watermarks = false});
+  builder flow;
   read_grouped(flow).reduce(append).to_stream().to("out");
   one_task run(flow.graph(), 100'000);
   run.pipe("in", "a", "1", 1);
@@ -55,7 +55,7 @@ TEST(RecordCache, ForwardsTheLatestResultOfEachKeyAtACommit) {
 
 TEST(RecordCache, HoldsNoMoreThanItCanForwardInTimeAtACommit) {
   flush_timer::duration now{};
-  builder flow({.watermarks = false});
+  builder flow;
   read_grouped(flow).reduce(append).to_stream().peek([&now](const text&) { now += 6ms; }).to("out");
   one_task run(flow.graph(), 10'000'000);
   run.caches.timer = flush_timer(600ms, [&now] { return now; });
@@ -83,7 +83,7 @@ TEST(RecordCache, OnlyOmitsSupersededUpdatesAndStaysWithinItsBudget) {
       [](builder& flow) { read_grouped(flow).cogroup<text>(append).aggregate("").to_stream().to("out"); }};
   for (const auto& build : topologies) {
     for (const std::size_t budget_bytes : {1U, 2'000U, 1'000'000U}) {
-      builder flow({.watermarks = false});
+      builder flow;
       build(flow);
       one_task plain(flow.graph());
       one_task cached(flow.graph(), budget_bytes);
@@ -105,7 +105,7 @@ TEST(RecordCache, OnlyOmitsSupersededUpdatesAndStaysWithinItsBudget) {
 }
 
 TEST(RecordCache, GivesARegroupedTableTheRowBeforeTheFirstUpdate) {
-  builder flow({.watermarks = false});
+  builder flow;
   std::vector<text> seen;
   static_cast<void>(read_grouped(flow)
                         .reduce(append)
@@ -137,7 +137,7 @@ TEST(RecordCache, IsLeftOutWhereItCouldChangeAStore) {
 }
 
 TEST(RecordCache, AResultThatFailsAtTheCommitIsItsOwnDeadLetter) {
-  builder flow({.watermarks = false});
+  builder flow;
   read_grouped(flow).reduce(append).to_stream().for_each([](const text&) { throw std::runtime_error("refused"); });
   one_task run(flow.graph(), 100'000);
   run.decision = on_error::dead_letter;

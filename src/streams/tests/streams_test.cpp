@@ -9,7 +9,7 @@ namespace {
 using testing::ElementsAre;
 
 TEST(Streams, FiltersAndMapsRecords) {
-  builder flow({.watermarks = false});
+  builder flow;
   flow.stream<std::string, std::string>("in")
       .filter([](const std::string& value) { return value.size() > 1; })
       .map([](const std::string& key, const std::string& value) { return std::pair(value, key); })
@@ -22,7 +22,7 @@ TEST(Streams, FiltersAndMapsRecords) {
 }
 
 TEST(Streams, CountsByKeyWithTheLatestTimestamp) {
-  builder flow({.watermarks = false});
+  builder flow;
   flow.stream<std::string, std::string>("in")
       .group_by_key()
       .count()
@@ -38,7 +38,7 @@ TEST(Streams, CountsByKeyWithTheLatestTimestamp) {
 }
 
 TEST(Streams, OnlyFunctionsThatTakeAnOptionalSeeNullValues) {
-  builder flow({.watermarks = false});
+  builder flow;
   const auto in = flow.stream<std::string, std::string>("in");
   in.map_values([](const std::string& value) { return value + "!"; }).to("passed on");
   in.filter([](const std::string&) { return true; }).to("dropped");
@@ -50,7 +50,7 @@ TEST(Streams, OnlyFunctionsThatTakeAnOptionalSeeNullValues) {
 }
 
 TEST(Streams, ARecordThatFailsGoesToTheDeadLetterTopicAsItCame) {
-  builder flow({.watermarks = false});
+  builder flow;
   flow.stream<std::string, std::string>("in")
       .map_values([](const std::string& value) { return std::to_string(std::stoi(value) + 1); })
       .to("out");
@@ -95,7 +95,7 @@ TEST(Streams, AProcessorOfOnesOwnHasStoresAndPunctuations) {
 }
 
 TEST(Streams, BranchesTakeTheFirstConditionThatHolds) {
-  builder flow({.watermarks = false});
+  builder flow;
   const auto [large, a, rest] = flow.stream<std::string, std::string>("in").branch(
       [](const std::string& value) { return value.size() > 1; },
       [](const std::string& key, const std::string&) { return key == "a"; }, otherwise);
@@ -111,7 +111,7 @@ TEST(Streams, BranchesTakeTheFirstConditionThatHolds) {
 }
 
 TEST(Streams, TheDefaultBranchTakesNullValues) {
-  builder flow({.watermarks = false});
+  builder flow;
   const auto [chosen, rest] = flow.stream<std::string, std::string>("in").branch(
       [](const std::string& key, const std::optional<std::string>&) { return key == "x"; }, otherwise);
   chosen.to("chosen");

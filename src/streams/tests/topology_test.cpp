@@ -18,7 +18,7 @@ std::string error_of(const result<T>& outcome) {
 }
 
 TEST(Mermaid, ShowsSubTopologiesTopicsAndStores) {
-  builder flow({.watermarks = false});
+  builder flow;
   flow.stream_matching<text, text>("in.*", {.step = "read"})
       .repartition("again")
       .group_by_key()
@@ -55,7 +55,7 @@ TEST(Mermaid, ShowsSubTopologiesTopicsAndStores) {
 }
 
 TEST(Mermaid, NamesStayText) {
-  builder flow({.watermarks = false});
+  builder flow;
   flow.stream<text, text>("_a_", {.step = "\"]\nend <b>`é` #1; %%"}).to("www.b.c", "direction LR");
   EXPECT_THAT(flow.mermaid(), HasSubstr("n0(\"#34;#93;#10;end#32;#60;b#62;#96;é#96;#32;#35;1#59;#32;#37;#37;\")\n"));
   EXPECT_THAT(flow.mermaid(), HasSubstr("n1(\"direction#32;LR\")\n"));
@@ -63,7 +63,7 @@ TEST(Mermaid, NamesStayText) {
 }
 
 TEST(TopicPatterns, ThePlanCountsMatchingTopicsButNeverInternalOnes) {
-  builder flow({.watermarks = false});
+  builder flow;
   static_cast<void>(flow.stream_matching<text, text>(".*[^x]").repartition("r").group_by_key().count({.name = "s"}));
   const auto plan = plan_application(
       flow.graph(), "app",
@@ -78,7 +78,7 @@ TEST(TopicPatterns, ThePlanCountsMatchingTopicsButNeverInternalOnes) {
 }
 
 TEST(TopicPatterns, ATopicHasOnlyOneSource) {
-  builder flow({.watermarks = false});
+  builder flow;
   flow.stream_matching<text, text>("a.*").to("out");
   flow.stream_matching<text, text>(".*z").to("out");
   EXPECT_THAT(plan_application(flow.graph(), "app", {}).value().task_counts, ElementsAre(0, 0));

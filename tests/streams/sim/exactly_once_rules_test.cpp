@@ -37,7 +37,7 @@ class ExactlyOnce : public ::testing::Test {
   }
 
   static builder count() {
-    builder flow({.watermarks = false});
+    builder flow;
     flow.stream<text, text>("in")
         .group_by_key()
         .count({.name = "s"})
@@ -208,7 +208,7 @@ TEST_F(ExactlyOnce, AbortedInputIsSkippedAndLeavesNoLag) {
 }
 
 TEST_F(ExactlyOnce, ARefusedResultStopsTheApplicationWhateverTheHandlerSays) {
-  builder flow({.watermarks = false});
+  builder flow;
   flow.stream<text, text>("in").to("out");
   start({{"production.exception.handler", "LogAndContinue"}, {"commit.interval.ms", "5000"}}, flow);
   write("small");
@@ -221,7 +221,7 @@ TEST_F(ExactlyOnce, ARefusedResultStopsTheApplicationWhateverTheHandlerSays) {
 }
 
 TEST_F(ExactlyOnce, APunctuatorsOutputIsCommittedOnlyByAMemberOfTheGroup) {
-  builder flow({.watermarks = false});
+  builder flow;
   flow.stream<text, text>("in").process<heartbeat>().to("out");
   start({{"heartbeat.interval.ms", "14000"}}, flow);
   ASSERT_TRUE(eventually([&] { return results().size() == 2; }));

@@ -24,7 +24,7 @@ class LostChangelog : public ::testing::TestWithParam<const char*> {
   }
 
   void start(simulated_instance& on) {
-    builder flow({.watermarks = false});
+    builder flow;
     flow.stream<std::string, std::string>("in")
         .group_by_key()
         .count({.name = "s"})

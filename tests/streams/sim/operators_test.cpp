@@ -20,13 +20,13 @@ using ::testing::IsEmpty;
 using text = std::string;
 
 builder route_by_value() {
-  builder flow({.watermarks = false});
+  builder flow;
   flow.stream<text, text>("in").to_topic_of([](const text& value) { return value; });
   return flow;
 }
 
 builder final_counts() {
-  builder flow({.watermarks = false});
+  builder flow;
   flow.stream<text, text>("in")
       .group_by_key()
       .windowed(tumbling(10ms).grace(0s))
@@ -117,7 +117,7 @@ TEST_P(RunningOperators, RecordsWithoutATopicBecomeDeadLettersAndTheOthersKeepTh
 }
 
 TEST_P(RunningOperators, AllWindowsOfAKeyGoToOnePartitionOfAChosenTopic) {
-  builder flow({.watermarks = false});
+  builder flow;
   flow.stream<text, text>("in")
       .group_by_key()
       .windowed(tumbling(1ms).grace(0s))
@@ -150,7 +150,7 @@ TEST_P(RunningOperators, FinalResultsAreNeitherLostNorRepeatedAfterACrash) {
 }
 
 TEST_P(RunningOperators, AFinalResultThatFindsNoTopicIsItsOwnDeadLetter) {
-  builder flow({.watermarks = false});
+  builder flow;
   flow.stream<text, text>("in")
       .group_by_key()
       .windowed(tumbling(10ms).grace(0s))

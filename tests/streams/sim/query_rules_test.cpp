@@ -26,12 +26,12 @@ class QueryRules : public ::testing::Test {
   }
 
   static builder table(store_options options = {.name = "s"}) {
-    builder flow({.watermarks = false});
+    builder flow;
     static_cast<void>(flow.table<text, text>("in", std::move(options)));
     return flow;
   }
   static builder global(const text& topic = "table", bool in_memory = false) {
-    builder flow({.watermarks = false});
+    builder flow;
     static_cast<void>(flow.global_table<text, text>(topic, {.name = "s", .in_memory = in_memory}));
     return flow;
   }
@@ -164,7 +164,7 @@ TEST_F(QueryRules, ExactlyOnceAQueryBringsTheCommitForwardAndFailsIfThereIsNone)
 
 TEST_F(QueryRules, KeysAreFoundWithThePartitionerThatPlacedThem) {
   cluster_.create("in", 5);
-  builder flow({.watermarks = false});
+  builder flow;
   static_cast<void>(flow.stream<text, text>("in")
                         .group_by([](const text& value) { return value; })
                         .reduce([](const text&, const text& last) { return last; }, {.name = "s"}));

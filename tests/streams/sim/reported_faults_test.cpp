@@ -68,7 +68,7 @@ builder many_windows(int count) {
 }
 
 builder counts_as_text() {
-  builder flow({.watermarks = false});
+  builder flow;
   flow.stream<text, text>("in")
       .group_by_key()
       .count({.name = "counts"})
@@ -142,7 +142,7 @@ class ReportedFaults : public ::testing::TestWithParam<const char*> {
 
 TEST_P(ReportedFaults, APromotedStandbySendsEachFinalResultOnce) {
   create({"in", "tumbling", "sessions"});
-  builder flow({.watermarks = false});
+  builder flow;
   const auto in = flow.stream<text, text>("in").group_by_key();
   add_final_counts(in, tumbling(10ms).grace(0s), "tumbling");
   add_final_counts(in, sessions(5ms).grace(0s), "sessions");
@@ -220,7 +220,7 @@ TEST_P(ReportedFaults, ATaskWithMoreWindowsThanACommitHoldsStopsWithoutACommit) 
 
 TEST_P(ReportedFaults, ARefusedUpdateOfARegroupedTableIsNeverSkipped) {
   create({"in", "out"});
-  builder flow({.watermarks = false});
+  builder flow;
   flow.table<text, text>("in")
       .group_by([](const text& row) { return std::pair(text("all"), row); })
       .count({.name = "rows"})
@@ -270,7 +270,7 @@ TEST_P(ReportedFaults, CachedResultsAreWrittenBeforeTheirInputIsCommitted) {
 
 TEST_P(ReportedFaults, AnEmptyStateDirIsAcceptedWithAWarning) {
   create({"in", "out"});
-  builder flow({.watermarks = false});
+  builder flow;
   flow.stream<text, text>("in").to("out");
   start(a_, flow, options({{"state.dir", ""}}));
   cluster_.write("in", {{"a", "v"}});
@@ -280,7 +280,7 @@ TEST_P(ReportedFaults, AnEmptyStateDirIsAcceptedWithAWarning) {
 
 TEST_P(ReportedFaults, APatternThatMatchesTheDeadLetterTopicIsRefused) {
   create({"orders-1", "orders-dead", "out"});
-  builder flow({.watermarks = false});
+  builder flow;
   flow.stream_matching<text, std::int64_t>("orders-.*").to("out");
   application_options with = options({{"errors.dead.letter.queue.topic.name", "orders-dead"}});
   with.on_read_error = on_error::dead_letter;
@@ -292,7 +292,7 @@ TEST_P(ReportedFaults, APatternThatMatchesTheDeadLetterTopicIsRefused) {
 
 TEST_P(ReportedFaults, RecordsForAMissingTopicDoNotHoldUpTheOthers) {
   create({"in", "out"});
-  builder flow({.watermarks = false});
+  builder flow;
   flow.stream<text, text>("in").to_topic_of([](const text& value) { return value; });
   application_options with = options({{"max.block.ms", "60000"}});
   with.on_write_error = on_error::skip;
@@ -307,13 +307,13 @@ TEST_P(ReportedFaults, RecordsForAMissingTopicDoNotHoldUpTheOthers) {
 /// KAFKA-6190 and KAFKA-12951: the topic ends with a transaction marker. KAFKA-8037: it has an unreadable record.
 TEST_P(ReportedFaults, AGlobalTableStartsOnATransactionalTopicWithAnUnreadableRecord) {
   create({"in", "table"});
-  builder copy({.watermarks = false});
+  builder copy;
   copy.stream<text, text>("in").to("table");
   start(a_, copy, options({{"processing.guarantee", "exactly_once_v2"}}));
   cluster_.write("in", {{"k", text(7, '\0') + '\5'}, {"k", "no number"}});
   ASSERT_TRUE(commits());
   ASSERT_EQ(cluster_.close(a_), "");
-  builder flow({.watermarks = false});
+  builder flow;
   static_cast<void>(flow.global_table<text, std::int64_t>("table", {.name = "s"}));
   application_options with = options();
   with.on_read_error = on_error::skip;

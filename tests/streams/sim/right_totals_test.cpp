@@ -38,19 +38,19 @@ void write_counts(const table<text, std::int64_t>& counts) {
 }
 
 builder count_by_key() {
-  builder flow({.watermarks = false});
+  builder flow;
   write_counts(flow.stream<text, text>("in").group_by_key().count({.name = "s"}));
   return flow;
 }
 
 builder count_after_repartition(std::optional<std::int32_t> partitions = {}) {
-  builder flow({.watermarks = false});
+  builder flow;
   write_counts(flow.stream<text, text>("in").repartition("by-key", partitions).group_by_key().count({.name = "s"}));
   return flow;
 }
 
 builder copy_table() {
-  builder flow({.watermarks = false});
+  builder flow;
   flow.table<text, text>("in", {.name = "s"}).to_stream().to("out");
   return flow;
 }
@@ -101,7 +101,7 @@ class RightTotals : public ::testing::Test {
 
 TEST_F(RightTotals, AKillBetweenCommitsDoesNotSubtractATablesRowsTwice) {
   cluster_.create("in", 1);
-  builder flow({.watermarks = false});
+  builder flow;
   write_counts(flow.table<text, text>("in", {.name = "bins"})
                    .group_by([](const text& article) { return std::pair(article, article); })
                    .count({.name = "stock"}));
@@ -123,7 +123,7 @@ TEST_F(RightTotals, AKillBetweenCommitsDoesNotSubtractATablesRowsTwice) {
 
 TEST_F(RightTotals, AFilterThatIsAddedBeforeATablesAggregateIsReported) {
   const auto count_rows = [](bool filters) {
-    builder flow({.watermarks = false});
+    builder flow;
     auto bins = flow.table<text, text>("in", {.name = "bins"});
     if (filters) bins = bins.filter([](const text& article) { return article != "tea"; });
     write_counts(bins.group_by([](const text& article) { return std::pair(article, article); }).count({.name = "s"}));
@@ -222,7 +222,7 @@ TEST_F(RightTotals, ATableSaysThatItsTopicHadLostRecordsBeforeItReadThem) {
   start(copy_table(), {{"application.id", "again"}});
   EXPECT_TRUE(a_.has_warned("the table of in may lack rows: the topic isn't compacted"));
 
-  builder global({.watermarks = false});
+  builder global;
   static_cast<void>(global.global_table<text, text>("in", {.name = "all"}));
   for (const bool is_compacted : {false, true}) {
     if (is_compacted) cluster_.configure("in", "cleanup.policy", "compact");
@@ -235,7 +235,7 @@ TEST_F(RightTotals, ATableSaysThatItsTopicHadLostRecordsBeforeItReadThem) {
 
 TEST_F(RightTotals, RecordsAndRowsWithoutAGroupAreCounted) {
   cluster_.create("in", 1);
-  builder flow({.watermarks = false});
+  builder flow;
   const auto group_of = [](const text& value) { return value == "none" ? std::nullopt : std::optional(value); };
   const auto in = flow.table<text, text>("in", {.name = "rows"});
   static_cast<void>(in.to_stream().group_by(group_of).count({.name = "of-records"}));

@@ -33,7 +33,7 @@ class StreamsGroup : public ::testing::TestWithParam<const char*> {
         .to("out");
   }
   static builder count(store_options store = {.name = "s"}) {
-    builder flow({.watermarks = false});
+    builder flow;
     count_into_out(flow.stream<text, text>("in"), std::move(store));
     return flow;
   }
@@ -166,7 +166,7 @@ TEST_P(StreamsGroup, ATaskStaysWhileItsWarmUpIsBehindAndTheGroupProbes) {
 
 TEST_P(StreamsGroup, AStandbyOfATablesOwnTopicStaysAtTheCommittedOffset) {
   create({"table", "out"});
-  builder flow({.watermarks = false});
+  builder flow;
   // The count of a value is wrong if the table has a row before the row is processed.
   flow.table<text, text>("table", {.name = "t"})
       .group_by([](const text& value) { return std::pair(value, value); })
@@ -194,7 +194,7 @@ TEST_P(StreamsGroup, AStandbyOfATablesOwnTopicStaysAtTheCommittedOffset) {
 
 TEST_P(StreamsGroup, WindowsExpireOnAStandbyToo) {
   create({"in"});
-  builder flow({.watermarks = false});
+  builder flow;
   static_cast<void>(flow.stream<text, text>("in").group_by_key().windowed(tumbling(1s).grace(0s)).count({.name = "s"}));
   start(a_, flow, one_standby_);
   start(b_, flow, one_standby_);
@@ -299,7 +299,7 @@ TEST_P(StreamsGroup, APatternFollowsTopicsThatAppearVanishAndComeBack) {
 
 TEST_P(StreamsGroup, ATopicThatIsDeletedBeforeTheCommitDoesNotHoldUpTheOthers) {
   create({"out"});
-  builder flow({.watermarks = false});
+  builder flow;
   flow.stream_matching<text, text>("in-.*").to("out");
   start(a_, flow, {{"metadata.max.age.ms", "2000"}, {"commit.interval.ms", "8000"}});
   EXPECT_TRUE(a_.app().metrics().tasks.empty());

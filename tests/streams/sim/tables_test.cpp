@@ -35,7 +35,7 @@ class SimulatedTables : public ::testing::Test {
   static text concatenate(const text& left, const text& right) { return left + "+" + right; }
 
   static builder invoices() {
-    builder flow({.watermarks = false});
+    builder flow;
     const auto orders = flow.table<text, text>("orders", {.name = "orders"});
     const auto customers = flow.table<text, text>("customers", {.name = "customers"});
     orders.left_join(customers, customer_of, invoice, {.step = "all"}).to_stream().to("all");
@@ -213,7 +213,7 @@ TEST_F(SimulatedTables, AForeignKeyJoinFollowsTheRightTablesPartitioner) {
   const key_partitioner shifted = [](bytes_view key, std::int32_t partitions) {
     return partition_id((partition_of_key(key, partitions).value() + 1) % partitions);
   };
-  builder flow({.watermarks = false});
+  builder flow;
   // Fills the right table's topic as a producer with that partitioner would.
   cluster_.create("new-customers", 1);
   flow.graph()->add_sink("shift",

@@ -35,7 +35,7 @@ stream<text, number> read_numbers(builder& flow, const text& topic) {
 
 /// Copies "in" to "out", and counts it in each of the stores behind a repartition topic.
 builder copying(const std::vector<text>& stores = {}) {
-  builder flow({.watermarks = false});
+  builder flow;
   const auto in = flow.stream<text, text>("in");
   in.to("out");
   for (const text& name : stores)
@@ -131,7 +131,7 @@ TEST_F(WholeState, AShortRunWarnsOfTimestampsInSeconds) {
   cluster_.configure("out", "retention.ms", "3600000");
   cluster_.write("in", {{"k", "v", 1'700'000'000}});
   bool has_record = false;
-  builder flow({.watermarks = false});
+  builder flow;
   flow.stream<text, text>("in").peek([&](const text&) { has_record = true; }).to("out");
   a_.start(flow, cluster_.options());
   ASSERT_TRUE(world_.run_until([&] { return has_record; }));
@@ -154,7 +154,7 @@ TEST_F(WholeState, OnlyANewStoreBehindCommittedOffsetsGetsAWarning) {
 
 TEST_F(WholeState, AStoreWhoseDefaultNameHasChangedIsRefusedUntilItGetsAName) {
   const auto joining = [](bool has_filter, const text& store) {
-    builder flow({.watermarks = false});
+    builder flow;
     const auto in = flow.stream<text, text>("in");
     const auto left = has_filter ? in.filter([](const text&) { return true; }) : in;
     left.join(in, std::plus<text>(), within(1s).grace(0s), {.store = store}).to("out");
@@ -202,7 +202,7 @@ TEST_F(WholeState, UnreadRecordsOfAnAggregateAreNeededOnlyIfAnotherTakesItsPlace
 
 TEST_F(WholeState, ARollingDeployAddsABatchStepWhileRecordsWait) {
   const auto batching = [](bool has_second) {
-    builder flow({.watermarks = false});
+    builder flow;
     const auto first = batch_step::add(read_numbers(flow, "in"), "first", 1h);
     (has_second ? batch_step::add(first, "second", 1h) : first).map_values(number_text).to("out");
     return flow;
