@@ -94,22 +94,24 @@ class python_hooks final : public streams::interpreter_hooks {
     return {};
   }
 
-  [[nodiscard]] bool has_count_outputs() const override { return has_count_outputs_; }
-  [[nodiscard]] bool writes_counts_as_json() const override { return *has_json_counts_; }
-  result<void> choose_count_form(bool is_json) override {
+  [[nodiscard]] bool has_default_values() const override { return has_default_values_; }
+  [[nodiscard]] bool uses_plain_values() const override { return *is_plain_; }
+  result<void> choose_value_form(bool is_plain) override {
     const std::lock_guard held(mutex_);
-    if (std::exchange(is_count_form_fixed_, true) && is_json != *has_json_counts_) {
+    if (std::exchange(is_value_form_fixed_, true) && is_plain != *is_plain_) {
       return fail(errc::invalid_argument,
-                  "the application writes its counts in another format than another one of its Builder: give it a "
-                  "Builder of its own, or pass value= to the step that writes them");
+                  "the application has another form of counts and of connectors' records than another one of its "
+                  "Builder: give it a "
+                  "Builder of its own");
     }
-    *has_json_counts_ = is_json;
+    *is_plain_ = is_plain;
     return {};
   }
-  /// Returns the switch for a new codec of counts.
-  [[nodiscard]] std::shared_ptr<const std::atomic<bool>> add_count_output() {
-    has_count_outputs_ = true;
-    return has_json_counts_;
+
+  /// Returns the switch for a new codec of counts, or of a source.
+  [[nodiscard]] std::shared_ptr<const std::atomic<bool>> add_default_values() {
+    has_default_values_ = true;
+    return is_plain_;
   }
 
   /// The key codecs are shared by all applications of the topology, so the first choice is final.
@@ -128,9 +130,9 @@ class python_hooks final : public streams::interpreter_hooks {
   std::atomic<bool> has_ambiguous_keys_ = false;
   std::shared_ptr<std::atomic<bool>> is_canonical_ = std::make_shared<std::atomic<bool>>(true);
   bool is_fixed_ = false;
-  std::atomic<bool> has_count_outputs_ = false;
-  std::shared_ptr<std::atomic<bool>> has_json_counts_ = std::make_shared<std::atomic<bool>>(true);
-  bool is_count_form_fixed_ = false;
+  std::atomic<bool> has_default_values_ = false;
+  std::shared_ptr<std::atomic<bool>> is_plain_ = std::make_shared<std::atomic<bool>>(true);
+  bool is_value_form_fixed_ = false;
 };
 
 python_topology make_topology(bool has_canonical_keys, std::int64_t edition, bool watermarks,
@@ -148,7 +150,16 @@ python_topology make_topology(bool has_canonical_keys, std::int64_t edition, boo
 /// For a topic of counts.
 codec_ptr make_count_codec(const python_topology& in) {
   auto& hooks = static_cast<python_hooks&>(*in.graph->parts().interpreter);
-  return std::make_shared<codec>(codec_options{.kind = codec_kind::json, .writes_json = hooks.add_count_output()});
+  return std::make_shared<codec>(codec_options{.kind = codec_kind::json, .writes_json = hooks.add_default_values()});
+}
+
+/// For a source without a serde. `part` is a `streams::row_part`.
+codec_ptr make_detecting_codec(const python_topology& in, const codec_ptr& plain, std::int64_t part, bool is_of_table) {
+  codec_options options = plain->options();
+  options.plain_rows = plain;
+  options.rows = {.part = static_cast<streams::row_part>(part), .is_of_table = is_of_table};
+  options.detects_rows = static_cast<python_hooks&>(*in.graph->parts().interpreter).add_default_values();
+  return std::make_shared<codec>(std::move(options));
 }
 
 codec_ptr make_key_codec(const python_topology& in, const codec_ptr& like, const std::optional<object>& canonical_key,
@@ -267,7 +278,7 @@ class shared_record_reader {
     std::optional<bytes_view> from = is_key ? record.key : record.value;
     if (with_->reads_id_headers()) from = value_or_throw(streams::join_id_header(record, is_key, room));
     // The lock isn't held while reading, which may wait for the GIL.
-    std::unique_ptr<streams::row_decoder> decoder = with_->options().plain_rows ? take_decoder() : nullptr;
+    std::unique_ptr<streams::row_decoder> decoder = with_->decodes_row(from) ? take_decoder() : nullptr;
     datum out;
     with_->read_record(from, decoder, out);
     if (decoder) {
@@ -333,7 +344,7 @@ streams::source_spec make_source(const std::vector<std::string>& topics, const s
 std::optional<streams::row_topic> as_row_topic(const streams::source_spec& source) {
   const codec_ptr& keys = static_cast<const codec&>(*source.key).options().plain_rows;
   const codec_ptr& values = static_cast<const codec&>(*source.value).options().plain_rows;
-  if (!values) return std::nullopt;
+  if (!values || static_cast<const codec&>(*source.value).options().detects_rows) return std::nullopt;
   return streams::row_topic{.topic = source, .key = keys ? keys : source.key, .value = values};
 }
 
@@ -402,6 +413,7 @@ void bind_builder(module_functions& to) {
   to.add<make_topology>("topology");
   to.add<make_key_codec>("key_codec");
   to.add<make_count_codec>("count_codec");
+  to.add<make_detecting_codec>("detecting_codec");
   to.add<topology_warnings>("warnings");
   to.add<add_topology_warning>("warn");
   to.add<name_aggregate>("name_aggregate");

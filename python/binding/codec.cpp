@@ -41,6 +41,21 @@ bool is_canonical_scalar(std::string_view json) {
   return plain_string(json).has_value() || (json_int64(json).has_value() && json != "-0");
 }
 
+/// Whether Python writes some integer in this way.
+bool is_integer_text(std::string_view text) {
+  const std::string_view digits = text.substr(text.starts_with('-') ? 1 : 0);
+  return text == "0" ||
+         (!digits.empty() && digits.front() != '0' && digits.find_first_not_of("0123456789") == std::string_view::npos);
+}
+
+/// The payload of a record that Connect's JSON converter has written with its schema; nothing for other data.
+std::optional<std::string_view> find_connect_payload(std::string_view data) {
+  const bool has_null_schema = data.starts_with(R"({"schema":null,"payload":)");
+  if ((!has_null_schema && !data.starts_with(R"({"schema":{"type":)")) || !is_json(data)) return std::nullopt;
+  if (!has_null_schema && !find_member(find_member(data, "schema").value_or("{}"), "optional")) return std::nullopt;
+  return find_member(data, "payload");
+}
+
 bool is_immutable(const object& value) {
   PyObject* const raw = value.get();
   auto* const type = reinterpret_cast<PyObject*>(Py_TYPE(raw));
@@ -125,6 +140,16 @@ codec_ptr make_state_codec(const codec_ptr& like, const object& convert) {
 
 codec_ptr make_text_codec(const object& to_text) {
   return std::make_shared<codec>(codec_options{.kind = codec_kind::text, .to_text = to_text});
+}
+
+codec_ptr make_chosen_key_codec(const object& to_text) {
+  return std::make_shared<codec>(
+      codec_options{.kind = codec_kind::text, .to_text = to_text, .chosen_keys = std::make_shared<key_type>()});
+}
+
+void keep_keys_as_text(const codec_ptr& of) {
+  of->options().chosen_keys->may_be_integer = false;
+  of->set_integers(false);
 }
 
 codec_ptr make_row_codec(const codec_ptr& plain, std::int64_t part, bool is_of_table,
@@ -284,7 +309,7 @@ bool codec::writes_like(const any_serde& other) const {
 }
 
 bool codec::can_copy_bytes_of(const codec& other) const {
-  if (this == &other) return true;
+  if (this == &other || (options_.detects_rows && options_.plain_rows.get() == &other)) return true;
   if (has_functions()) return false;
   return is_json() ? other.is_json() : kind() == other.kind() && !other.has_functions();
 }
@@ -294,6 +319,23 @@ bool codec::can_copy(const datum& value) const {
   if (value.format != this && value.format->may_have_marks(value.bytes)) return false;
   if (!reencodes()) return true;
   return !value.format->has_functions() && (!options_.canonical_key || is_canonical_scalar(value.bytes));
+}
+
+bool codec::is_integer(const void* key) const {
+  const datum& of = datum_at(key);
+  if (of.format != nullptr && !of.format->has_functions())
+    return of.format->kind() == codec_kind::int64 || (of.format->is_json() && is_integer_text(of.bytes));
+  const with_gil held;
+  return PyIndex_Check((of.format == nullptr ? of.value : of.format->decode(of.bytes)).get()) != 0;
+}
+
+bool codec::has_digits(bytes_view key) const {
+  return !options_.inner && is_integer_text(as_text(key));
+}
+
+bool codec::decodes_row(std::optional<bytes_view> from) const {
+  if (!options_.detects_rows) return options_.plain_rows != nullptr;
+  return from && options_.detects_rows->load(std::memory_order_relaxed) && find_connect_payload(as_text(*from));
 }
 
 void codec::read(std::string_view bytes, datum& into) const {
@@ -312,7 +354,8 @@ void codec::read(std::string_view bytes, datum& into) const {
                  (parsed ? fmt::format("it has a byte-order mark, or more than {} levels of nesting", json_nesting_max)
                          : parsed.error().message));
   }
-  into.format = this;
+  const bool is_integer_key = options_.chosen_keys && has_integers() && is_integer_text(bytes);
+  into.format = is_integer_key ? &plain(codec_kind::json) : this;
   into.bytes = bytes;
   into.window.reset();
   into.value = {};
@@ -329,9 +372,16 @@ void codec::read(std::string_view bytes, datum& into) const {
 
 void codec::read_record(std::optional<bytes_view> from, std::unique_ptr<streams::row_decoder>& decoder,
                         datum& into) const {
-  if (options_.plain_rows) {
-    if (!decoder) decoder = std::make_unique<streams::row_decoder>(options_.rows);
-    from = value_or_throw(decoder->decode(from));
+  if (decodes_row(from)) {
+    const bool is_detected_value = options_.detects_rows && options_.rows.part == streams::row_part::value;
+    const std::string_view payload = is_detected_value ? find_connect_payload(as_text(*from)).value() : "{}";
+    if (payload.starts_with('{') || payload == "null") {
+      if (!decoder) decoder = std::make_unique<streams::row_decoder>(options_.rows);
+      from = value_or_throw(decoder->decode(from));
+    } else {
+      // It has no columns, as a line of a file.
+      from = as_bytes(payload);
+    }
   }
   if (from) {
     (options_.plain_rows ? *options_.plain_rows : *this).read(as_text(*from), into);
@@ -455,6 +505,8 @@ void bind_codecs(module_functions& to) {
   to.add<make_completing_codec>("completing_codec");
   to.add<make_state_codec>("state_codec");
   to.add<make_text_codec>("text_codec");
+  to.add<make_chosen_key_codec>("chosen_key_codec");
+  to.add<keep_keys_as_text>("keep_keys_as_text");
   to.add<make_row_codec>("row_codec");
   to.add<make_id_prefix_codec>("id_prefix_codec");
   to.add<make_identifying_codec>("identifying_codec");

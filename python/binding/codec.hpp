@@ -15,6 +15,7 @@
 #include "streams/rows/row_decoder.hpp"
 #include "streams/topology/id_prefix_serde.hpp"
 #include "streams/topology/interpreter_hooks.hpp"
+#include "streams/topology/text_key_serde.hpp"
 
 namespace moldau::python {
 
@@ -74,6 +75,12 @@ const void* set_room(streams::any_value& room, datum value);
 
 enum class codec_kind : std::uint8_t { bytes, text, int64, float64, json, json_floats, time_window, session_window };
 
+/// As in `streams::text_key_serde`.
+struct key_type {
+  std::atomic<bool> may_be_integer = true;
+  std::atomic<bool> is_integer = false;
+};
+
 struct codec_options {
   codec_kind kind = codec_kind::bytes;
   /// Both or neither: Python functions between the user's objects and those of `kind`.
@@ -85,12 +92,16 @@ struct codec_options {
   bool has_type_marks = false;
   /// Of text: turns an object of another type into a str.
   object to_text = {};
+  /// Of the text keys that a step chooses.
+  std::shared_ptr<key_type> chosen_keys = {};
   /// Of JSON whose `after_read` may add members that differ each time. It takes the plain value and the result of
   /// `after_read`, and returns the plain value with those members.
   object complete = {};
   /// Of a source of rows: its records are decoded in this way, and then read by `plain_rows`.
   streams::row_decoding rows = {};
   std::shared_ptr<const codec> plain_rows = {};
+  /// If it is set, only records with Connect's schema are decoded, and only while this is true.
+  std::shared_ptr<const std::atomic<bool>> detects_rows = {};
   /// Of windows.
   std::shared_ptr<const codec> inner = {};
   std::int64_t window_size_ms = 0;
@@ -115,7 +126,7 @@ struct codec_options {
 };
 
 /// The serde of a `datum`. It takes the GIL only where it needs Python.
-class codec final : public streams::id_prefix_serde {
+class codec final : public streams::id_prefix_serde, public streams::text_key_serde {
  public:
   explicit codec(codec_options options) : options_(std::move(options)) {}
   /// For datums that native steps make. These can't write objects.
@@ -127,6 +138,13 @@ class codec final : public streams::id_prefix_serde {
   [[nodiscard]] bool writes_like(const any_serde& other) const override;
   [[nodiscard]] bool needs_id_prefix() const override { return options_.needs_id_prefix; }
   [[nodiscard]] bool reads_id_headers() const override { return options_.rows.registry != nullptr; }
+  [[nodiscard]] bool may_have_integers() const override {
+    return chosen_keys() != nullptr && chosen_keys()->may_be_integer;
+  }
+  [[nodiscard]] bool is_integer(const void* key) const override;
+  [[nodiscard]] bool has_integers() const override { return chosen_keys()->is_integer.load(std::memory_order_relaxed); }
+  void set_integers(bool are_integers) const override { chosen_keys()->is_integer = are_integers; }
+  [[nodiscard]] bool has_digits(bytes_view key) const override;
 
   [[nodiscard]] codec_kind kind() const { return options_.kind; }
   [[nodiscard]] bool is_json() const { return kind() == codec_kind::json || kind() == codec_kind::json_floats; }
@@ -139,6 +157,9 @@ class codec final : public streams::id_prefix_serde {
   /// Null unless the keys are windowed.
   [[nodiscard]] const std::shared_ptr<const codec>& inner() const { return options_.inner; }
 
+  /// Whether `read_record` needs its decoder for these bytes.
+  [[nodiscard]] bool decodes_row(std::optional<bytes_view> from) const;
+
   /// These throw `streams::record_refused`.
   void read(std::string_view bytes, datum& into) const;
   /// Reads a source's key or value. The caller keeps `decoder` for the next record, since it caches schemas.
@@ -150,6 +171,9 @@ class codec final : public streams::id_prefix_serde {
  private:
   [[nodiscard]] json_types types() const {
     return {.uses_floats = kind() == codec_kind::json_floats, .has_marks = options_.has_type_marks};
+  }
+  [[nodiscard]] key_type* chosen_keys() const {
+    return options_.inner ? options_.inner->chosen_keys() : options_.chosen_keys.get();
   }
   void read_windowed(std::string_view bytes, datum& into) const;
   [[nodiscard]] std::string encode_windowed(const datum& key) const;

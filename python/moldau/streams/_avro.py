@@ -41,8 +41,18 @@ def _with_times(read: Convert, of: type | None, schema: str) -> Convert:
     select = time_selector(of, {})
     if select is None:
         return read
-    with_texts = schema_converter(schema, time_reader)
-    return lambda plain: read(select(plain, with_texts(plain)))
+    if schema:
+        with_texts = schema_converter(schema, time_reader)
+        return lambda plain: read(select(plain, with_texts(plain)))
+
+    def read_without_units(plain: Any) -> Any:
+        """pydantic would guess a number's unit by its size."""
+        if select(plain, rebuild(None, plain, lambda _, each: None if type(each) is int else each)) != plain:
+            raise TypeError("a date or time is a number whose unit only its schema tells: pass the schema to Avro, or "
+                            "declare the member as int")
+        return read(plain)
+
+    return read_without_units
 
 
 class SchemaRegistry:

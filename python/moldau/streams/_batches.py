@@ -21,7 +21,7 @@ from ._options import to_ms
 from ._processors import Processor
 from ._records import Headers, Record
 from ._results import check_value
-from ._serdes import WindowedKeys
+from ._serdes import ChosenKeys, WindowedKeys
 
 # A batch waits up to a tenth longer than it should.
 _CHECKS_PER_WAIT = 10
@@ -45,6 +45,10 @@ class BatchRule(NamedTuple):
     takes_nulls: bool
     function: object
     """The program's own, for messages."""
+
+
+# It precedes the digits of a waiting record's integer key. No text has this byte.
+_INTEGER_MARK = b"\xff"
 
 
 class _Waiting(NamedTuple):
@@ -92,6 +96,8 @@ class Batcher(Processor):
         handle, keys = self.context._handle, self._formats.key
         key = _native.encode_current(handle, True, keys._codec) if self._copies_keys else keys.encode(record.key)
         value = _native.encode_current(handle, False, self._formats.value._codec)
+        if key is not None and isinstance(keys, ChosenKeys) and not isinstance(record.key, str):
+            key = _INTEGER_MARK + key
         if self._rule.has_distinct_keys and key is not None and key in self._keys:
             self._run()
         number = self._waiting[-1].number + 1 if self._waiting else 0
@@ -123,8 +129,8 @@ class Batcher(Processor):
             batch = waiting[start:start + self._rule.size]
             for each, result in zip(batch, self._results_of(batch), strict=True):
                 self._store.erase(each.number)
-                _native.run_for_stored(self.context._handle, self._store_name, each.key, each.value, each.timestamp_ms,
-                                       each.headers, functools.partial(self._forward, each, result))
+                _native.run_for_stored(self.context._handle, self._store_name, self._key_bytes(each.key), each.value,
+                                       each.timestamp_ms, each.headers, functools.partial(self._forward, each, result))
         _native.hold_records(self.context._handle, None)
 
     def _results_of(self, batch: list[_Waiting]) -> list[Any]:
@@ -134,7 +140,7 @@ class Batcher(Processor):
             if each.value is None and not self._rule.takes_nulls:
                 continue
             try:
-                records[index] = Record(self._formats.key.decode(each.key), self._formats.value.decode(each.value),
+                records[index] = Record(self._decode_key(each.key), self._formats.value.decode(each.value),
                                         each.timestamp_ms)
             except Exception as exception:
                 results[index] = Failure(exception)
@@ -142,12 +148,20 @@ class Batcher(Processor):
             results[index] = result
         return results
 
+    def _key_bytes(self, stored: bytes | None) -> bytes | None:
+        return stored.removeprefix(_INTEGER_MARK) if stored and isinstance(self._formats.key, ChosenKeys) else stored
+
+    def _decode_key(self, stored: bytes | None) -> Any:
+        if stored is None or not isinstance(self._formats.key, ChosenKeys):
+            return self._formats.key.decode(stored)
+        return int(stored[1:]) if stored.startswith(_INTEGER_MARK) else stored.decode()
+
     def _forward(self, waiting: _Waiting, result: Any) -> None:
         if isinstance(result, Failure):
             raise result.exception.with_traceback(result.traceback)
         result = check_value(result, waiting.value is not None, self._rule.function)
-        keys = self._formats.key
-        key, codec = (waiting.key, keys._codec) if self._copies_keys else (keys.decode(waiting.key), None)
+        copies_key = self._copies_keys and not isinstance(self._formats.key, ChosenKeys)
+        key, codec = (waiting.key, self._formats.key._codec) if copies_key else (self._decode_key(waiting.key), None)
         _native.forward(self.context._handle, False, key, result, waiting.timestamp_ms, waiting.headers, codec)
 
 

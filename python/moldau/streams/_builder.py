@@ -9,7 +9,7 @@ from ._graph import Formats, Function, Graph
 from ._options import Store, as_store, to_ms
 from ._results import check_time
 from ._rows import ROW_KEYS, RowPart, Rows
-from ._serdes import JSON, TEXT, Json, SerdeLike, as_serde
+from ._serdes import JSON, TEXT, Json, Serde, SerdeLike, as_serde
 from ._stream import Stream
 from ._table import GlobalTable, Table
 from ._types import K, V
@@ -26,8 +26,9 @@ class Builder:
     results of live traffic. With `refuse_future_times`, it is a read error if `timestamp_of` returns a time more than an
     hour ahead. `edition=2027` is accepted, and changes nothing.
 
-    `key` and `value` are the serdes of every topic and result that names none. Mistakes in the graph, such as a name
-    that is used twice, are raised when an application or a driver starts.
+    `key` and `value` are the serdes of every topic and result that names none. Such a topic gives a connector's records
+    as rows, if they have Connect's schema; `value=JSON` gives them whole. Mistakes in the graph, such as a name that is
+    used twice, are raised when an application or a driver starts.
 
     Keys that are equal in Python get the same bytes: JSON is written compactly, with sorted members. With
     `canonical_keys=False`, and in an application that has commits of release 0.5, keys keep the bytes that they came with.
@@ -39,7 +40,7 @@ class Builder:
             raise TypeError(f"an edition is a year, such as 2027, not {edition!r}")
         native = _native.topology(canonical_keys, edition or 0, watermarks is not False, refuse_future_times is not False)
         self._graph = Graph(Formats(as_serde(key, TEXT), as_serde(value, JSON)), native)
-        self._settings: dict[tuple[str, ...], tuple[Formats, OffsetReset, Function | None]] = {}
+        self._settings: dict[tuple[str, ...], tuple[Formats, OffsetReset, bool, Function | None]] = {}
 
     @overload
     def stream(self, topics: str | Sequence[str], *, key: type[K], value: Typed[V], nulls: Literal[False] = False,
@@ -62,7 +63,7 @@ class Builder:
         """
         names = [topics] if isinstance(topics, str) else list(topics)
         formats = self._formats(key, value)
-        source = self._source(names, "", formats, timestamp_of, offset_reset, nulls)
+        source = self._source(names, "", formats, value, timestamp_of, offset_reset, nulls)
         return Stream(self._graph, _native.read_stream(self._graph.native, source, name), formats, nulls)
 
     @overload
@@ -82,7 +83,7 @@ class Builder:
                         timestamp_of: Function | None = None, offset_reset: OffsetReset = None, name: str = "") -> Stream:
         """Reads every topic whose whole name matches a regular expression (Java's), also topics created later."""
         formats = self._formats(key, value)
-        source = self._source([], pattern, formats, timestamp_of, offset_reset, nulls)
+        source = self._source([], pattern, formats, value, timestamp_of, offset_reset, nulls)
         return Stream(self._graph, _native.read_stream(self._graph.native, source, name), formats, nulls)
 
     @overload
@@ -117,7 +118,8 @@ class Builder:
             _native.warn(self._graph.native, f"a deletion in {topic} takes effect at the time of its partition's latest "
                          "row: confirm that with deletion_time='partition', or use its own timestamp with 'record'")
         formats = self._formats(key, value)
-        source = self._source([topic], "", formats, timestamp_of, offset_reset, deletion_time=deletion_time, is_table=True)
+        source = self._source([topic], "", formats, value, timestamp_of, offset_reset, deletion_time=deletion_time,
+                              is_table=True)
         rows = _native.read_table(self._graph.native, source, False, self._graph.store(store, formats), load_first)
         return Table(self._graph, rows, formats)
 
@@ -134,7 +136,7 @@ class Builder:
                      value: SerdeLike = None) -> GlobalTable:
         """Reads a table that every instance holds in full, for joins by any key."""
         formats = self._formats(key, value)
-        source = self._source([topic], "", formats, None, None, is_table=True)
+        source = self._source([topic], "", formats, value, None, None, is_table=True)
         return GlobalTable(self._graph, _native.read_table(self._graph.native, source, True,
                                                            self._graph.store(store, formats), None))
 
@@ -181,14 +183,15 @@ class Builder:
             raise TypeError("Rows is a serde of values, and reads their keys too: leave key= out, or use key=JSON")
         return Formats(ROW_KEYS if keys is TEXT and isinstance(values, Rows) else keys, values)
 
-    def _source(self, topics: list[str], pattern: str, formats: Formats, timestamp_of: Function | None,
+    def _source(self, topics: list[str], pattern: str, formats: Formats, value: SerdeLike, timestamp_of: Function | None,
                 offset_reset: OffsetReset, nulls: bool = False, deletion_time: DeletionTime = None,
                 is_table: bool = False) -> _native.Source:
         if offset_reset not in ("earliest", "latest", "none", None):
             raise ValueError(f"offset_reset is 'earliest', 'latest' or 'none', not {offset_reset!r}")
         # The engine reads a topic once, with the settings that came first.
-        earlier = self._settings.setdefault((pattern, *topics), (formats, offset_reset, timestamp_of))
-        if earlier[:2] != (formats, offset_reset) or earlier[2] is not timestamp_of:
+        detects_rows = isinstance(formats.value, Json) and not isinstance(value, Serde)
+        earlier = self._settings.setdefault((pattern, *topics), (formats, offset_reset, detects_rows, timestamp_of))
+        if earlier[:3] != (formats, offset_reset, detects_rows) or earlier[3] is not timestamp_of:
             raise ValueError(f"{pattern or topics[0]} is read twice with different settings: use the first stream again")
         self._graph.inputs.update(dict.fromkeys(topics, formats))
         if pattern:
@@ -200,4 +203,8 @@ class Builder:
             value_codec = rows._decoding(rows, RowPart.VALUE, is_table)
             if keys is ROW_KEYS or isinstance(formats.key, Json):
                 key_codec = rows._decoding(keys, RowPart.TEXT_KEY if keys is ROW_KEYS else RowPart.JSON_KEY, is_table)
+        elif detects_rows:
+            value_codec = _native.detecting_codec(self._graph.native, value_codec, RowPart.VALUE, is_table)
+            if formats.key is TEXT:
+                key_codec = _native.detecting_codec(self._graph.native, key_codec, RowPart.TEXT_KEY, is_table)
         return _native.source(topics, pattern, key_codec, value_codec, time_of, offset_reset, deletion_time == "record")

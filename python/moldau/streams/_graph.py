@@ -11,7 +11,7 @@ from ._keys import KeySerde
 from ._options import Store, as_store
 from ._results import Check, with_check
 from ._rows import ROW_KEYS
-from ._serdes import TEXT, TEXT_KEYS, Json, Serde, SerdeLike, WindowedKeys, aggregate_serde
+from ._serdes import TEXT, TEXT_KEYS, ChosenKeys, Json, Serde, SerdeLike, WindowedKeys, aggregate_serde
 
 Function = Callable[..., Any]
 INNER, LEFT, OUTER = range(3)
@@ -72,7 +72,9 @@ class Graph:
 
     def default_key(self, before: Serde) -> Serde:
         """For a step that gives records a new key. The keys of rows stay text, whichever column they come from."""
-        return ROW_KEYS if before is ROW_KEYS and self.defaults.key is TEXT else self.defaults.key
+        if self.defaults.key is not TEXT:
+            return self.defaults.key
+        return ROW_KEYS if before is ROW_KEYS else ChosenKeys()
 
     def function(self, function: Function, arguments: int = 1, *, nulls: bool = False,
                  may_take_key: bool = True, check: Check | None = None) -> _native.Function:

@@ -9,6 +9,7 @@ from .. import _native
 from ._fields import AS_FLOATS, FINISH_MEAN, MERGE_MEANS, Operation, field_name, fold
 from ._fingerprints import reads_field, remember_steps
 from ._graph import Formats, Function, Graph
+from ._keys import unite_keys
 from ._options import Store, Windows
 from ._records import Windowed
 from ._serdes import COUNTS, JSON, JSON_FLOATS, Json, Serde, SerdeLike, WindowedKeys, first_serde, reads_floats
@@ -207,6 +208,7 @@ class CogroupedStream(Generic[K]):
         self._graph.check_same(other._graph)
         if other._windowing.windows is not None:
             raise TypeError("call windowed on the cogroup, not on its streams")
+        unite_keys(self._key, other._formats.key)
         added = (other._at, self._graph.function(add, 2, nulls=other._nulls))
         return CogroupedStream(self._graph, self._key, (*self._inputs, added), self._windowing)
 

@@ -1,4 +1,4 @@
-"""Gives keys that are equal in Python the same bytes, whoever wrote them."""
+"""Gives keys that are equal in Python the same bytes, whoever wrote them, and one type."""
 
 import zlib
 from datetime import datetime, timezone
@@ -9,7 +9,8 @@ from .. import _native
 from ._dataclasses import Convert, Converters, converter_of, describe_members
 from ._forms import rebuild
 from ._numbers import exact, from_numpy
-from ._serdes import JSON, Json, Serde
+from ._rows import ROW_KEYS
+from ._serdes import JSON, TEXT, TEXT_KEYS, ChosenKeys, Json, Serde, WindowedKeys
 
 # Beyond this, a whole number keeps its exponent: 1e999999999 has too many digits to write out.
 _WHOLE_DIGITS_MAX = 400
@@ -79,3 +80,14 @@ class KeySerde(Serde):
 
     def _writes_like(self, other: Serde) -> bool:
         return isinstance(other, KeySerde) and self.serde._writes_like(other.serde)
+
+
+def unite_keys(*sides: Serde) -> None:
+    """For a step whose results have the key of either side. Integers that meet a topic's text keys are text too."""
+    plain = [each.inner if isinstance(each, WindowedKeys) else each for each in sides]
+    chosen = list({keys for each in plain if isinstance(each, ChosenKeys) for keys in each.united})
+    is_text = any(each in (TEXT, TEXT_KEYS, ROW_KEYS) for each in plain) or any(each.is_text for each in chosen)
+    for each in chosen:
+        each.united, each.is_text = chosen, is_text
+        if is_text:
+            _native.keep_keys_as_text(each._codec)

@@ -105,7 +105,7 @@ class Serde:
         return _native.reencoding_codec(codec, DroppedMembers()) if self._has_several_encodings else codec
 
     def _writes_like(self, other: Serde) -> bool:
-        return self is other
+        return self is other or (self is TEXT and isinstance(other, ChosenKeys))
 
     def _lossless(self) -> Serde:
         """For rows that only the program writes: reading refuses the parts of a row that an earlier type has left."""
@@ -191,6 +191,19 @@ def _integer_text(key: object) -> str:
                         "such as JSON, as key= to the step that returns it. In a join, the other side must read its topic "
                         "with that key= too, as in table(topic, key=ms.JSON)")
     return int.__repr__(number)
+
+
+class ChosenKeys(Serde):
+    """The keys that one step chooses without naming a serde: text, or integers, which are written as their digits."""
+
+    def __init__(self) -> None:
+        self._codec = _native.chosen_key_codec(_integer_text)
+        # The keys that reach one step together with these.
+        self.united = [self]
+        self.is_text = False
+
+    def _writes_like(self, other: Serde) -> bool:
+        return other is TEXT or isinstance(other, ChosenKeys)
 
 
 BYTES = Serde(Kind.BYTES)

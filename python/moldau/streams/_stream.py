@@ -11,6 +11,7 @@ from ._batches import Batcher, BatchRule, compute_batch, compute_concurrently
 from ._fingerprints import reads_field, remember_store_steps
 from ._graph import INNER, LEFT, OUTER, Formats, Function, Graph, count_parameters
 from ._grouped import GroupedStream
+from ._keys import unite_keys
 from ._options import JoinWindows, Store, as_store, to_ms
 from ._processors import Processor, processor_starter
 from ._records import Headers, Record, RecordDetails
@@ -210,6 +211,7 @@ class Stream(Generic[K, V]):
     def merge(self, other: Stream[Any, W], *, name: str = "") -> Stream[K, V | W]:
         """Both streams in one, with the serdes of this one, and without any order between them."""
         self._graph.check_same(other._graph)
+        unite_keys(self._formats.key, other._formats.key)
         return Stream(self._graph, _native.merge(self._at, other._at, name), self._formats, self._nulls,
                       not self._formats.key._writes_like(other._formats.key), self._is_computed and other._is_computed,
                       self._key_choice)
@@ -398,7 +400,7 @@ class Stream(Generic[K, V]):
     def _join(self, kind: int, other: Stream | Table | GlobalTable, make: Function, windows: JoinWindows | None,
               on: Function | None, grace: timedelta | None, value: SerdeLike, name: str, store: str) -> Stream:
         self._graph.check_same(other._graph)
-        if isinstance(other, Table) and other._formats.key is ROW_KEYS and self._formats.key is TEXT:
+        if isinstance(other, Table) and other._formats.key is ROW_KEYS and TEXT._writes_like(self._formats.key):
             with_row_keys = self._next(self._at, Formats(ROW_KEYS, self._formats.value))
             return with_row_keys._join(kind, other, make, windows, on, grace, value, name, store)
         if not isinstance(other, GlobalTable) and isinstance(other._formats.key, Json) and self._formats.key is TEXT:
@@ -407,6 +409,7 @@ class Stream(Generic[K, V]):
         joiner = self._graph.function(make, 2, check=check_value)
         if isinstance(other, Stream) and isinstance(windows, JoinWindows) and on is None and grace is None:
             self._graph.warn_of_keys(self._formats.key)
+            unite_keys(self._formats.key, other._formats.key)
             # One record may meet several partners.
             _native.copy_arguments(self._graph.native)
             at = _native.join_streams(self._at, other._at, joiner, kind, windows.before_ms, windows.after_ms,

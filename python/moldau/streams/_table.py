@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING, Any, Generic, overload
 from .. import _native
 from ._fingerprints import remember_store_steps
 from ._graph import INNER, LEFT, OUTER, Formats, Function, Graph
+from ._keys import unite_keys
 from ._options import Store, Suppression, as_store
 from ._results import check_value
 from ._serdes import SerdeLike, WindowedKeys, as_serde, result_serde
@@ -132,6 +133,8 @@ class Table(Generic[K, V]):
         if on is not None and isinstance(other._formats.key, WindowedKeys):
             raise TypeError("a foreign key can't name the rows of a table with windows")
         self._graph.check_same(other._graph)
+        if on is None:
+            unite_keys(self._formats.key, other._formats.key)
         formats = self._result_formats(make, value)
         rows = _native.join_tables(self._rows, other._rows, None if on is None else self._graph.function(on),
                                    self._graph.function(make, 2, check=check_value), kind, formats.value._codec,

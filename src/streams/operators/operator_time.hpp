@@ -3,7 +3,6 @@
 #include <cstdint>
 #include <functional>
 #include <limits>
-#include <map>
 #include <optional>
 #include <string_view>
 
@@ -13,6 +12,14 @@
 namespace moldau::streams {
 
 struct join_counts;
+
+/// The final results that a paused aggregation has sent, of the windows with one end.
+struct sent_results {
+  std::int64_t end_ms = std::numeric_limits<std::int64_t>::min();
+  std::int64_t count = -1;
+
+  friend auto operator<=>(const sent_results&, const sent_results&) = default;
+};
 
 /// How far an operator has come. It is committed with the task's offsets, so that a closed window stays closed after a
 /// restart. The task's own time won't do: an operator behind a filter, or on one of several inputs, may be far behind
@@ -25,12 +32,21 @@ struct operator_time {
   /// Of an aggregation: windows that start earlier, and sessions that end earlier, have closed and their final results
   /// have been sent. `time_ms` can't tell that after a change of the grace period. Never above `time_ms`.
   std::int64_t open_from_ms = none_ms;
+  /// As `operator_context::time_seen_by`.
+  std::int64_t seen_ms = -1;
+  sent_results sent = {};
+  /// Of a user's processor: the highest timestamp that it has forwarded, and the time up to which its timers have
+  /// fired.
+  std::int64_t forwarded_ms = -1;
+  std::int64_t timers_ms = -1;
+  /// Of a table's replaced rows: as in `leading_table::times` and `leading_table::history`.
+  std::int64_t complete_from_ms = -1;
+  std::int64_t snapshot_until_ms = -1;
+  std::int64_t gap_until_ms = -1;
+  std::int64_t gap_seen_ms = -1;
 
   friend bool operator==(const operator_time&, const operator_time&) = default;
 };
-
-/// Of a task's operators, by a hash of their stores' names.
-using operator_times = std::map<std::uint32_t, operator_time>;
 
 /// A record that an operator has kept in a store and sends later, as bytes: a final result, say.
 struct stored_record {
@@ -61,8 +77,6 @@ class operator_context : public context {
  public:
   /// The time of the operator with this store. Valid as long as the node.
   [[nodiscard]] virtual operator_time& time_of_operator(std::string_view store) = 0;
-  /// Removes such a time from later commits.
-  virtual void forget_time_of_operator(std::string_view store) = 0;
   /// The highest timestamp that the operator has seen, which its time may not have reached because of the watermark.
   /// With watermarks or paused results it is committed too. Valid as long as the node.
   [[nodiscard]] virtual std::int64_t& time_seen_by(std::string_view store) = 0;

@@ -48,14 +48,9 @@ void window_closer::start(context& node) {
   time_ = &node_->time_of_operator(store_);
   burst_ = &node_->burst_of(store_);
   hold_ = node_->hold_for_results(store_);
-  const std::int64_t sent = node_->time_of_operator(progress_name()).time_ms;
-  has_progress_ = sent >= 0;
-  if (has_progress_) {
-    burst_->pause(open_end_ms_ - size_ms_);
-  } else {
-    node_->forget_time_of_operator(progress_name());
-  }
-  for (; sent_ < sent && first_end_ms() == open_end_ms_; ++sent_) {
+  if (time_->sent.end_ms != open_end_ms_) time_->sent = {};
+  if (time_->sent.count >= 0) burst_->pause(open_end_ms_ - size_ms_);
+  for (; sent_ < time_->sent.count && first_end_ms() == open_end_ms_; ++sent_) {
     burst_->last_key = std::get<1>(open_.extract(open_.begin()).value());
   }
   update_hold();
@@ -76,14 +71,9 @@ void window_closer::remove(bytes_view key, std::int64_t start_ms, std::int64_t e
   if (found != open_.end()) open_.erase(found);
 }
 
-std::string window_closer::progress_name() const {
-  // With the time in the name, the highest number of several commits is the latest.
-  return fmt::format("{} sent at {}", store_, open_end_ms_);
-}
-
 void window_closer::move_to_end(std::int64_t end_ms) {
   if (end_ms == open_end_ms_) return;
-  if (std::exchange(has_progress_, false)) node_->forget_time_of_operator(progress_name());
+  time_->sent = {};
   open_end_ms_ = end_ms;
   sent_ = 0;
   burst_->last_key.reset();
@@ -91,8 +81,7 @@ void window_closer::move_to_end(std::int64_t end_ms) {
 
 void window_closer::pause(std::span<const header_view> headers) {
   time_->open_from_ms = open_end_ms_ - size_ms_;
-  node_->time_of_operator(progress_name()).time_ms = sent_;
-  has_progress_ = true;
+  time_->sent = {.end_ms = open_end_ms_, .count = sent_};
   if (!trigger_) trigger_.emplace(client::outgoing_record{.topic = {}, .headers = headers});
   update_hold();
 }

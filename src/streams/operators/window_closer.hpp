@@ -56,8 +56,6 @@ class window_closer {
   using window_view = std::tuple<std::int64_t, std::string_view, std::int64_t>;
 
   void update_hold();
-  /// Of the time that counts the results for `open_end_ms_`.
-  [[nodiscard]] std::string progress_name() const;
   void move_to_end(std::int64_t end_ms);
   void pause(std::span<const header_view> headers);
   /// Returns false if the store doesn't hold the window.
@@ -73,7 +71,6 @@ class window_closer {
   /// All windows that end earlier have been sent, and `sent_` of those that end at this time.
   std::int64_t open_end_ms_ = 0;
   std::int64_t sent_ = 0;
-  bool has_progress_ = false;
   operator_context* node_ = nullptr;
   operator_time* time_ = nullptr;
   result_burst* burst_ = nullptr;

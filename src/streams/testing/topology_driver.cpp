@@ -67,7 +67,7 @@ class topology_driver::impl final : streams::task_surroundings, streams::record_
   }
 
   void restart() {
-    for (const auto& each : tasks_) operator_times_[each->id().subtopology] = each->times_of_operators();
+    for (const auto& each : tasks_) task_times_[each->id().subtopology] = each->times();
     store_limit_ms_ = INT64_MAX;
     for (const auto& each : tasks_) store_limit_ms_ = std::min(store_limit_ms_, each->store_limit_ms());
     key_checks_.clear();
@@ -159,7 +159,7 @@ class topology_driver::impl final : streams::task_surroundings, streams::record_
     for (const auto& [name, spec] : flow_->parts().stores) {
       if (streams::state_store* store = made.find_store(name)) restore(*store, spec, made);
     }
-    made.add_committed_times(operator_times_[group]);
+    made.add_committed_times(task_times_[group]);
     made.start();
     throw_failure(made);
   }
@@ -381,7 +381,7 @@ class topology_driver::impl final : streams::task_surroundings, streams::record_
   streams::known_keys known_keys_;
   std::map<std::string, streams::key_check> key_checks_;
   /// By sub-topology, as of the last restart.
-  std::map<std::int32_t, streams::operator_times> operator_times_;
+  std::map<std::int32_t, streams::task_times> task_times_;
   std::vector<task*> globals_;
   /// By the topology's names of topics, as are `waiting_` and `offsets_`.
   std::map<std::string, task*, std::less<>> readers_;

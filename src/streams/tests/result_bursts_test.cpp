@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "moldau/streams/builder.hpp"
-#include "streams/runtime/commit/offset_metadata.hpp"
+#include "streams/runtime/commit/task_commit.hpp"
 #include "streams/runtime/task/task.hpp"
 
 /// Operators that pause after every result, and are restarted in their pauses, give the results of those that don't.
@@ -70,16 +70,16 @@ class paced_task final : task_surroundings, record_output {
   void restart() {
     task_->before_commit();
     const std::int64_t time_ms = std::min(task_->stream_time_ms(), task_->due_from_ms());
-    open(read_offset_metadata(write_offset_metadata(time_ms, task_->times_of_operators()).text));
+    open(read_commit(flow_->parts(), "in", write_commit({.restore_time_ms = time_ms, .times = task_->times()}).text));
   }
 
-  void open(const offset_metadata& committed) {
+  void open(const task_commit& committed) {
     task_.reset();
     rows_.clear();
-    committed_time_ms_ = committed.partition_time_ms;
+    committed_time_ms_ = committed.restore_time_ms;
     task_.emplace(task_id{}, flow_->parts(), groups_.front(), static_cast<task_surroundings&>(*this));
-    task_->add_committed_times(committed.operators);
-    task_->release_joined_windows(committed.operators);
+    task_->add_committed_times(committed.times);
+    task_->release_joined_windows(committed.times);
     for (const auto& [name, log] : logs_) log.restore(*task_->find_store(name));
     task_->start();
   }

@@ -49,13 +49,14 @@ class interpreter_hooks {
   /// Errors: `errc::invalid_argument` if the program needs the other form.
   virtual result<void> choose_key_form(std::optional<bool> is_committed_canonical) = 0;
 
-  /// Whether the program writes counts to a topic without naming their serde. They are JSON, unless the application
-  /// has commits of a release up to 0.8, which wrote eight bytes.
-  [[nodiscard]] virtual bool has_count_outputs() const = 0;
-  [[nodiscard]] virtual bool writes_counts_as_json() const = 0;
-  /// Before such an application writes any record. Errors: `errc::invalid_argument` if another application of this
+  /// Whether the program writes counts, or reads a topic, without naming their serde. These values are plain: counts
+  /// are JSON, and a connector's records are rows. An application with commits of a release up to 0.8 keeps its counts
+  /// of eight bytes, and gets whole records.
+  [[nodiscard]] virtual bool has_default_values() const = 0;
+  [[nodiscard]] virtual bool uses_plain_values() const = 0;
+  /// Before such an application reads any record. Errors: `errc::invalid_argument` if another application of this
   /// topology needs the other form.
-  virtual result<void> choose_count_form(bool is_json) = 0;
+  virtual result<void> choose_value_form(bool is_plain) = 0;
 };
 
 /// A batch that lasts as long as this object. `hooks` may be null.

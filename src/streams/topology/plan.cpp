@@ -266,6 +266,8 @@ result<application_plan> plan_application(std::shared_ptr<const topology> of, st
   MOLDAU_TRY(of->check());
   const topology_parts& parts = of->parts();
   settle(parts);
+  if (std::string step = describe_unordered_step(parts); !step.empty())
+    return fail(errc::invalid_argument, std::move(step));
   std::vector<std::string> missing;
   for (const std::string& topic : source_topics(parts)) {
     if (!partitions.contains(topic)) missing.push_back(topic);

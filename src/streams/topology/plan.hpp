@@ -83,7 +83,8 @@ struct application_plan {
 /// watermarks, a new one takes the number of its readers' changelogs in `existing`.
 /// Errors: `errc::unknown_topic_or_partition` for topics that are missing, and for a pattern without a match if the
 /// size of an internal topic depends on it; `errc::invalid_partitions` where streams that meet have different numbers;
-/// `errc::invalid_argument` if two patterns match one topic, or if a key could miss its rows in a processor's store.
+/// `errc::invalid_argument` if two patterns match one topic, if a key could miss its rows in a processor's store, or if
+/// a step's results would depend on timing.
 [[nodiscard]] result<application_plan> plan_application(std::shared_ptr<const topology> of, std::string application_id,
                                                         const std::map<std::string, std::int32_t>& partitions,
                                                         const std::map<std::string, std::int32_t>& existing = {});

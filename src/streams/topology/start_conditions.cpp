@@ -4,6 +4,8 @@
 
 #include "moldau/streams/join_windows.hpp"
 
+#include "streams/topology/step_names.hpp"
+
 namespace moldau::streams {
 
 std::int64_t settle_grace(topology_parts& parts, const std::string& store, std::int64_t grace_ms) {
@@ -26,8 +28,18 @@ std::string describe_changed_key(std::string_view node, std::string_view store) 
       node, store);
 }
 
+std::string describe_unordered_step(const topology_parts& parts) {
+  for (const std::string& name : parts.order) {
+    const std::string_view refusal = parts.at(name).order.refusal;
+    if (!refusal.empty()) return explain_step_names(describe_steps(parts), fmt::format("{} {}", name, refusal));
+  }
+  return {};
+}
+
 std::vector<std::string> list_driver_warnings(const topology_parts& parts) {
   std::vector<std::string> out = parts.warnings;
+  if (const std::string step = describe_unordered_step(parts); !step.empty())
+    out.push_back("an application would refuse to start, because " + step);
   for (const std::string& store : parts.stores_without_grace)
     out.push_back("a new application would refuse to start, because " + describe_missing_grace(parts, store));
   for (const auto& [node, store] : parts.stores_after_changed_key)

@@ -18,6 +18,9 @@ namespace moldau::streams {
 /// For an entry of `topology_parts::stores_after_changed_key`.
 [[nodiscard]] std::string describe_changed_key(std::string_view node, std::string_view store);
 
+/// A message for the first step with a `node_order::refusal`; empty if there is none.
+[[nodiscard]] std::string describe_unordered_step(const topology_parts& parts);
+
 /// The topology's warnings, and one for each of these mistakes.
 [[nodiscard]] std::vector<std::string> list_driver_warnings(const topology_parts& parts);
 

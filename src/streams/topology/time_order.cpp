@@ -191,13 +191,15 @@ class order_planner {
 
   void plan_aggregate(node_spec& aggregate) {
     aggregate.order.reports_disorder = true;
-    // Behind final results the watermark lags by a window, and so would the aggregate's updates. Its own final results
-    // wait for that watermark anyway.
-    const auto suppresses = [&](const std::string& child) { return !parts_.at(child).suppression_store.empty(); };
-    const bool is_suppressed = aggregate.windows && *aggregate.windows->has_final_sessions &&
-                               std::ranges::any_of(aggregate.children, suppresses);
-    if (has_unwanted_delay(aggregate) && !delays_results(&aggregate) && !is_suppressed) return;
-    order_sources(sources_among(ancestors_of(parts_, aggregate)));
+    const std::set<const node_spec*> before = ancestors_of(parts_, aggregate);
+    order_sources(sources_among(before));
+    const auto is_outer_join = [](const node_spec* each) {
+      return each->result_delay_ms > 0 && each->parents.size() > 1 && !each->windows;
+    };
+    if (!std::ranges::any_of(before, is_outer_join)) return;
+    aggregate.order.refusal =
+        "follows a left or outer join of streams, whose results are out of order: call repartition() before the "
+        "grouping, which sorts them";
   }
 
   /// A count or a sum gives the same result in any order, but not the same updates, and not in the same sessions or
@@ -301,13 +303,6 @@ class order_planner {
     return row_versions::all;
   }
 
-  void warn_of_own_table(const node_spec& join) {
-    std::string warning = join.name +
-                          " can't wait for its table, which is computed from the stream's own records, so its results "
-                          "depend on timing: call repartition() on the stream before the join";
-    if (std::ranges::count(parts_.warnings, warning) == 0) parts_.warnings.push_back(std::move(warning));
-  }
-
   void plan_join(node_spec& join) {
     if (join.has_join_buffer) return;
     const node_spec& table = parts_.at(join.joined_table);
@@ -332,10 +327,20 @@ class order_planner {
     for (const std::string& awaited : tables) {
       // A table without versions must not get ahead, and a task reads the users' topics in the order of time anyway.
       if (!is_internal(awaited) && versions.contains(row_versions::none)) continue;
-      // The last windows may never close.
-      if (std::ranges::any_of(upstream_of(parts_, parts_.at(awaited)), delays_results)) continue;
+      const bool is_behind_delay = std::ranges::any_of(upstream_of(parts_, parts_.at(awaited)), delays_results);
       for (const std::string& stream : streams) {
-        if (stream != awaited && !add_wait(stream, awaited, true) && !is_loaded(stream)) warn_of_own_table(join);
+        if (stream == awaited) continue;
+        // The last windows may never close.
+        if (is_behind_delay) {
+          join.order.refusal =
+              "can't wait for its table, which is computed from delayed results such as those of closed windows: give "
+              "the "
+              "table a history, and the join a grace period";
+        } else if (!add_wait(stream, awaited, true) && !is_loaded(stream)) {
+          join.order.refusal =
+              "can't wait for its table, which is computed from the stream's own records: call repartition() on the "
+              "stream before the join";
+        }
       }
     }
   }

@@ -70,6 +70,8 @@ struct node_order {
   /// Of a sorted source of a table's changes, and of its topic's sinks: the changes are sorted by the time of the task
   /// that wrote them. That time never goes back, so each writer's changes keep their order.
   bool sorts_by_writer_time = false;
+  /// Why the step's results would depend on timing, with the remedy. An application refuses to start then.
+  std::string_view refusal = {};
 };
 
 /// A node of the graph, before any task makes it.

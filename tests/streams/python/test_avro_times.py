@@ -72,6 +72,11 @@ class AvroTimes(unittest.TestCase):
         event = avro(Event, **fields).decode(avro(**fields).encode(dict.fromkeys("abc", 1000)))
         self.assertEqual(dict(event), dict.fromkeys("abc", SECOND))
 
+    def test_without_a_schema_the_unit_is_not_guessed(self):
+        serde = ms.Avro(REGISTRY, of=pydantic.create_model("R", at=datetime))
+        self.assertRaisesRegex(TypeError, "pass the schema", serde.decode, avro(at=MILLIS).encode({"at": 1000}))
+        self.assertEqual(serde.decode(avro(at="string").encode({"at": SECOND.isoformat()})).at, SECOND)
+
     def test_a_time_that_would_change_is_refused(self):
         for value, reason in ((SECOND.replace(microsecond=1), "would round"), (datetime(2024, 1, 1), "with a time zone")):
             self.assertRaisesRegex(ValueError, reason, avro(at=MILLIS).encode, {"at": value})

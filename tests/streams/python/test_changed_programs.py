@@ -58,6 +58,14 @@ class ChangedPrograms(ClusterCase):
             until_answer(lambda: rows.extend(row.value for row in app.store("s").range()) or bool(rows), True)
         return rows
 
+    def test_integer_keys_of_a_store_are_integers_after_a_restart(self):
+        def build(stream):
+            stream.group_by(lambda value: value).count("s")
+
+        self.run_with_a_record(build, 7)
+        with self.application(build) as app:
+            until_answer(lambda: [row[:2] for row in app.store("s").range()], [(7, 1)])
+
     def test_a_type_that_would_drop_a_member_or_digits_is_refused_unless_that_is_allowed(self):
         def accounts(first, **options):
             return lambda stream: stream.group_by(str).aggregate(first, pay, "s", **options)

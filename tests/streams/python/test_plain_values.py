@@ -2,6 +2,7 @@
 
 import contextlib
 import copy
+import itertools
 import json
 import math
 import numbers
@@ -45,7 +46,7 @@ def steps_returning(result):
 
 
 def run(step, values, **source):
-    flow = ms.Builder(watermarks=False)
+    flow = ms.Builder()
     step(flow, flow.stream("in", **source)).to("out")
     driver = ms.TopologyDriver(flow, start_ms=1_800_000_000_000)
     for value in values:
@@ -122,7 +123,7 @@ class KeysAndCounts(unittest.TestCase):
             driver.send("in", None, {"shop": shop})
         self.assertEqual([each[:2] for each in driver.take("out", key=ms.BYTES, value=ms.BYTES)],
                          [(b"7", b"1"), (b"7", b"2"), (b"8", b"1")])
-        self.assertEqual(driver.table("s"), {"7": 2, "8": 1})
+        self.assertEqual(driver.table("s"), {7: 2, 8: 1})
 
     def test_a_count_is_binary_on_request(self):
         flow = ms.Builder()
@@ -137,12 +138,92 @@ class KeysAndCounts(unittest.TestCase):
         driver = ms.TopologyDriver(flow)
         driver.send("shops", "7", "Brno")
         driver.send("in", None, {"shop": 7})
-        self.assertEqual([each[:2] for each in driver.take("out")], [("7", "Brno")])
+        self.assertEqual([each[:2] for each in driver.take("out")], [(7, "Brno")])
+
+    def test_later_steps_get_a_key_with_the_type_that_it_was_chosen_with(self):
+        def named(results):
+            return results.map_values(lambda key, _: repr(getattr(key, "key", key)))
+
+        minutes = ms.tumbling(timedelta(minutes=1), grace=timedelta(0))
+        steps = {
+            "count": lambda flow, s: s.group_by_key().count().to_stream(),
+            "final results": lambda flow, s: s.group_by_key().windowed(minutes).emit_on_close().count().to_stream(),
+            "batch": lambda flow, s: s.map_batches(list, size=1, wait=SECOND).repartition(),
+            "regrouped table": lambda flow, s: s.to_table().group_by(lambda key, v: (key, v)).count().to_stream(),
+            "joined tables": lambda flow, s: s.to_table().join(s.group_by_key().count(), lambda v, _: v).to_stream(),
+            "table with JSON keys": lambda flow, s: s.left_join(flow.table("other", key=ms.JSON), lambda v, _: v),
+        }
+        for (name, step), key in itertools.product(steps.items(), (7, "7", -(2**70), "007")):
+            with self.subTest(name, key=key):
+                flow = ms.Builder()
+                named(step(flow, flow.stream("in").select_key(ms.field("shop")))).to("out")
+                driver = ms.TopologyDriver(flow)
+                for time_ms in (0, 120_000):
+                    driver.send("in", None, {"shop": key}, time_ms)
+                results = driver.take("out")
+                self.assertEqual({(each.value, tuple(each.headers)) for each in results}, {(repr(key), ())})
+
+    def test_integers_that_are_joined_with_a_topics_table_have_its_text_keys(self):
+        flow = ms.Builder()
+        counts = flow.stream("in").group_by(ms.field("shop")).count()
+        counts.join(flow.table("shops"), lambda key, count, name: repr(key)).to_stream().to("out")
+        driver = ms.TopologyDriver(flow)
+        for topic, key, value in (("shops", "7", "Brno"), ("in", None, {"shop": 7}), ("shops", "7", "Zlin")):
+            driver.send(topic, key, value)
+        self.assertEqual([each.value for each in driver.take("out")], ["'7'", "'7'"])
 
     def test_a_key_of_another_type_gets_a_remedy(self):
         for key in (True, 1.5, (1, 2)):
             with self.subTest(key), self.assertRaisesRegex(ms.StreamsError, "a TEXT key is a str or an int.*key="):
                 run(lambda flow, s, key=key: s.select_key(lambda _: key), [1])
+
+
+def with_schema(payload):
+    """As Connect's JSON converter writes a struct."""
+    def schema_of(value):
+        if not isinstance(value, dict):
+            return {"type": "int32" if isinstance(value, int) else "string", "optional": True}
+        return {"type": "struct", "fields": [schema_of(each) | {"field": name} for name, each in value.items()],
+                "optional": True}
+
+    return {"schema": schema_of(payload), "payload": payload}
+
+
+@dataclass
+class Customer:
+    id: int
+    city: str
+
+
+class ConnectorRecords(unittest.TestCase):
+    def test_a_captured_table_is_joined_without_a_serde(self):
+        for read in (ms.Builder.table, ms.Builder.global_table):
+            with self.subTest(read.__name__):
+                flow = ms.Builder()
+                orders = flow.stream("orders").select_key(ms.field("customer"))
+                orders.left_join(read(flow, "customers", "customers"), lambda _, row: [row]).to("out")
+                driver = ms.TopologyDriver(flow)
+                row = {"id": 7, "city": "Brno"}
+                for time_ms, change in enumerate(({"before": None, "after": row, "op": "c"},
+                                                  {"before": row, "after": None, "op": "d"})):
+                    event = with_schema(change | {"source": {"connector": "postgresql"}})
+                    driver.send_bytes("customers", ms.JSON.encode(with_schema({"id": 7})), ms.JSON.encode(event), time_ms)
+                    driver.send("orders", None, with_schema({"customer": 7}), time_ms)
+                self.assertEqual([each[:2] for each in driver.take("out")], [(7, [row]), (7, [None])])
+
+    def test_a_type_gets_the_row_and_a_line_its_text(self):
+        for record, value, expected in (({"id": 7, "city": "Brno"}, Customer, "Customer(id=7, city='Brno')"),
+                                        ("line", None, "'line'")):
+            flow = ms.Builder()
+            flow.stream("in", value=value).map_values(repr).to("out")
+            driver = ms.TopologyDriver(flow)
+            driver.send_bytes("in", None, ms.JSON.encode(with_schema(record)))
+            self.assertEqual(driver.take("out")[0].value, expected)
+
+    def test_other_objects_and_a_named_serde_stay_whole(self):
+        own = [{"schema": "v1", "payload": {"id": 1}}, {"schema": {"type": "order"}, "payload": {"id": 1}}]
+        self.assertEqual(run(lambda flow, s: s, own), own)
+        self.assertEqual(run(lambda flow, s: s, [with_schema({"id": 1})], value=ms.JSON), [with_schema({"id": 1})])
 
 
 class Messages(unittest.TestCase):
@@ -158,7 +239,7 @@ class Messages(unittest.TestCase):
 
     def test_a_connectors_record_gets_a_remedy(self):
         with self.assertRaisesRegex(ms.StreamsError, "value=ms.ROWS"):
-            run(lambda flow, s: s.map_values(ms.field("id")), [{"schema": None, "payload": {"id": 1}}])
+            run(lambda flow, s: s.map_values(ms.field("id")), [{"schema": None, "payload": {"id": 1}}], value=ms.JSON)
 
     def test_a_bounded_deque_gets_a_remedy(self):
         def step(flow, stream):

@@ -33,7 +33,7 @@ def store_and_read(value, first=0, serde=None):
         seen.append(state)
         return value
 
-    flow = ms.Builder(watermarks=False)
+    flow = ms.Builder()
     records = flow.stream("in")
     records.map_with_state(first, lambda state, record: (keep(state, record), 0), "a", state=serde)
     totals = records.group_by_key().aggregate(first, keep, "b", value=serde)

@@ -353,18 +353,17 @@ class BehindALeftJoin : public RowHistory {
   }
 };
 
-TEST_F(BehindALeftJoin, AReduceReportsOlderRecordsAndAdvisesARepartition) {
+TEST_F(BehindALeftJoin, AReduceByAnotherKeyGetsItsRecordsInOrder) {
   run_last_value(join_payments().select_key(shop_of));
-  EXPECT_TRUE(app_.has_warned(older_record));
-  EXPECT_TRUE(app_.has_warned("left or outer join of streams, call repartition() before it"));
-}
-
-TEST_F(BehindALeftJoin, ARepartitionSortsTheInputOfAReduce) {
-  run_last_value(join_payments().select_key(shop_of).repartition());
   expect_last_order();
 }
 
-TEST_F(BehindALeftJoin, ARepartitionBeforeTheChangeOfTheKeySortsToo) {
+TEST_F(BehindALeftJoin, AReduceInTheSameTaskIsRefused) {
+  run_last_value(join_payments());
+  EXPECT_THAT(app_.failure(), ::testing::HasSubstr("out of order: call repartition() before the grouping"));
+}
+
+TEST_F(BehindALeftJoin, ARepartitionSortsTheInputOfAReduce) {
   run_last_value(join_payments().repartition().select_key(shop_of));
   expect_last_order();
 }
@@ -375,6 +374,39 @@ TEST_F(BehindALeftJoin, ARepartitionSortsAnOutput) {
   const std::vector<text_record> written = cluster_.read("out");
   EXPECT_EQ(written.size(), orders);
   EXPECT_TRUE(std::ranges::is_sorted(written, {}, &text_record::timestamp_ms));
+}
+
+/// The table has each key's count of its last closed minute.
+class TableOfFinalResults : public RowHistory {
+ protected:
+  table<text, text> count_minutes(const store_options& store) {
+    for (const auto time : {0s, 1s, 60s, 200s}) cluster_.write("rows", {{"a", "", minute_ms_ + (time / 1ms)}});
+    for (const auto time : {30s, 300s}) cluster_.write("orders", {{"a", "order", minute_ms_ + (time / 1ms)}});
+    return flow_.stream<text, text>("rows")
+        .group_by_key()
+        .windowed(tumbling(1min).grace(0s))
+        .emit_on_close()
+        .count()
+        .to_stream()
+        .map(
+            [](const windowed<text>& minute, std::int64_t rows) { return std::pair(minute.key, std::to_string(rows)); })
+        .to_table(store);
+  }
+
+  std::int64_t minute_ms_ = past_ms_ - (past_ms_ % 60'000);
+};
+
+TEST_F(TableOfFinalResults, IsRefusedInAJoinThatCannotWaitForIt) {
+  join(count_minutes({.name = "minutes"}));
+  run();
+  EXPECT_THAT(app_.failure(), ::testing::HasSubstr("give the table a history, and the join a grace period"));
+}
+
+TEST_F(TableOfFinalResults, GivesTheRowOfTheRecordsTimeWithAHistoryAndAGracePeriod) {
+  const auto minutes = count_minutes({.name = "minutes", .history_ms = 3'600'000});
+  flow_.stream<text, text>("orders").left_join(minutes, describe_match, join_grace(0s)).to("out");
+  run();
+  EXPECT_THAT(results(), ElementsAre("order:2"));
 }
 
 TEST_P(EveryTable, AnInnerJoinReportsARowThatFollowsItsRecord) {
@@ -526,10 +558,9 @@ TEST_F(OrdersWithOwnTimes, FindARowThatWasWrittenBeforeThem) {
   EXPECT_FALSE(app_.has_warned("found no row"));
 }
 
-TEST_F(OrdersWithOwnTimes, FindItInTheTableOfAStreamOrAreReported) {
+TEST_F(OrdersWithOwnTimes, FindItInTheTableOfAStream) {
   run_backlog(read_orders(), flow_.stream<text, text>("rows").to_table({.name = "prices"}));
-  ASSERT_EQ(results().size(), 2);
-  EXPECT_NE(results().front() == "order:before", app_.has_warned("prices got 1 record too late for a join"));
+  EXPECT_THAT(results(), ElementsAre("order:before", "order:none"));
 }
 
 TEST_F(OrdersWithOwnTimes, FindItBehindRepartitionTopicsToo) {

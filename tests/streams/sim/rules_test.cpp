@@ -6,7 +6,6 @@
 #include <chrono>
 #include <iostream>
 
-#include "streams/runtime/commit/offset_metadata.hpp"
 #include "tests/streams/sim/streams_world.hpp"
 
 /// One fault at a time, on one broker.
@@ -27,12 +26,12 @@ class StreamsRules : public ::testing::Test {
   }
 
   static builder copy() {
-    builder flow({.watermarks = false});
+    builder flow;
     flow.stream<text, text>("in").to("out");
     return flow;
   }
   static builder count(source_options from = {}) {
-    builder flow({.watermarks = false, .refuse_future_times = false});
+    builder flow({.refuse_future_times = false});
     flow.stream<text, text>("in", std::move(from))
         .group_by_key()
         .count({.name = "s"})
@@ -225,32 +224,6 @@ TEST_F(StreamsRules, LocalStateIsDiscardedWhenItsChangelogHasBeenReplaced) {
   EXPECT_EQ(cluster_.read_table("out").at("k"), "1");
 }
 
-TEST_F(StreamsRules, ARegroupedAggregateWithRowsOfAnOlderReleaseGetsAWarning) {
-  create({"in"});
-  builder flow({.watermarks = false});
-  static_cast<void>(flow.table<text, text>("in")
-                        .group_by([](const text& key, const text& value) { return std::pair(value, key); })
-                        .count({.name = "s"}));
-  start(a_, flow);
-  cluster_.write("in", {{"k", "v"}});
-  ASSERT_TRUE(commits());
-  cluster_.live(5s);
-  EXPECT_EQ(cluster_.close(a_), "");
-  start(a_, flow);
-  EXPECT_EQ(cluster_.close(a_), "");
-  EXPECT_FALSE(a_.has_warned("regroups a table"));
-  auto offsets = cluster_.get(cluster_.admin().group_offsets("app"));
-  for (auto& [partition, commit] : offsets) {
-    // Release 0.5 committed only the kinds of stores.
-    offset_metadata older = read_offset_metadata(commit.metadata);
-    std::erase_if(older.formats, [](const auto& each) { return each.first != operator_key("s format"); });
-    commit.metadata = write_offset_metadata(older.partition_time_ms, older.operators, older.formats).text;
-  }
-  cluster_.get(cluster_.admin().alter_group_offsets("app", offsets));
-  start(a_, flow);
-  EXPECT_TRUE(a_.has_warned("store s regroups a table"));
-}
-
 TEST_F(StreamsRules, ARestoreBeginsAnewWhenItsChangelogIsTrimmed) {
   create({"in", "out"});
   start(a_, count(), {{"topic.cleanup.policy", "compact,delete"}});
@@ -328,7 +301,7 @@ TEST_F(StreamsRules, OnlyRecordsWithImpossibleTimesAreSkippedAndNotTheirBatch) {
 TEST_F(StreamsRules, AGlobalTableSendsUnreadableRecordsToTheDeadLetterTopic) {
   create({"in", "out", "table", "dead"});
   cluster_.write("table", {{"bad", "no number"}, {"k", text("\0\0\0\0\0\0\0\7", 8)}});
-  builder flow({.watermarks = false});
+  builder flow;
   flow.stream<text, text>("in")
       .join(
           flow.global_table<text, std::int64_t>("table"), [](const text& key, const text&) { return key; },
@@ -436,7 +409,7 @@ TEST_F(StreamsRules, EachOperatorKeepsItsOwnTimeWhenItsTaskMoves) {
 TEST_F(StreamsRules, ARepartitionTopicTakesTimesInTheFuture) {
   create({"in"});
   cluster_.create("out", 1, {{"message.timestamp.after.max.ms", std::to_string(INT64_MAX)}});
-  builder flow({.watermarks = false, .refuse_future_times = false});
+  builder flow({.refuse_future_times = false});
   flow.stream<text, text>("in", timed_by_value()).repartition("moved").to("out");
   cluster_.write("in", {{"tomorrow", std::to_string(cluster_.wall_ms() + 86'400'000)}});
   start(a_, flow);
@@ -447,7 +420,7 @@ TEST_F(StreamsRules, ARepartitionTopicTakesTimesInTheFuture) {
 
 TEST_F(StreamsRules, AGlobalTableWhoseTopicIsCreatedAgainStopsTheApplication) {
   create({"in", "out", "table"});
-  builder flow({.watermarks = false});
+  builder flow;
   flow.stream<text, text>("in")
       .join(
           flow.global_table<text, text>("table"), [](const text& key, const text&) { return key; },
@@ -475,7 +448,7 @@ TEST_F(StreamsRules, ACommitWithMoreChangesThanMayBeInFlightWritesThemAll) {
     }
   };
   create({"in"});
-  builder flow({.watermarks = false});
+  builder flow;
   flow.add_store(make_key_value_store("s"));
   static_cast<void>(flow.stream<text, text>("in").process<filler>({"s"}));
   cluster_.write("in", numbered(0, 1));

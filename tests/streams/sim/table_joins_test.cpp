@@ -11,7 +11,6 @@
 #include <vector>
 
 #include "moldau/streams/queries.hpp"
-#include "streams/topology/topology_parts.hpp"
 #include "tests/streams/sim/streams_world.hpp"
 
 namespace moldau::streams {
@@ -153,7 +152,6 @@ TEST_F(BacklogJoin, AStreamWaitsForATableOfItsOwnRecordsOnlyBehindARepartitionTo
   const auto products = flow_.stream<text, text>("products");
   const auto latest = products.repartition().to_table();
   products.repartition().join(latest, std::plus<text>()).to("out");
-  EXPECT_THAT(flow_.graph()->parts().warnings, ::testing::IsEmpty());
   instance_.start(flow_, cluster_.options());
   cluster_.live(std::chrono::seconds(40));
   using ::testing::Field;
@@ -161,7 +159,10 @@ TEST_F(BacklogJoin, AStreamWaitsForATableOfItsOwnRecordsOnlyBehindARepartitionTo
               ::testing::ElementsAre(Field(&text_record::value, "oldold"), Field(&text_record::value, "newnew")));
   instance_.kill();
   static_cast<void>(products.join(latest, std::plus<text>()));
-  EXPECT_THAT(flow_.graph()->parts().warnings, ::testing::Contains(::testing::HasSubstr("can't wait for its table")));
+  simulated_instance& next = cluster_.add_instance();
+  next.start(flow_, cluster_.options());
+  cluster_.live(std::chrono::seconds(5));
+  EXPECT_THAT(next.failure(), ::testing::HasSubstr("own records: call repartition() on the stream before the join"));
 }
 
 TEST_F(BacklogJoin, AGlobalTableReportsThatItsRowWasLater) {
@@ -178,7 +179,7 @@ TEST_F(BacklogJoin, AGlobalTableReportsThatItsRowWasLater) {
 TEST_F(BacklogJoin, AQueryForExpiredWindowsIsReported) {
   static_cast<void>(flow_.stream<text, text>("products")
                         .group_by_key()
-                        .windowed(tumbling(std::chrono::minutes(1)).grace(0s))
+                        .windowed(tumbling(std::chrono::minutes(1)).grace(std::chrono::seconds(0)))
                         .count({.name = "s"}));
   cluster_.write("products", {{"k", "back", at_hour(5)}});
   instance_.start(flow_, cluster_.options());

@@ -42,16 +42,6 @@ constexpr auto table_names = std::to_array<std::string_view>(
     {"versioned", "rekeyed", "summed", "direct", "global", "with_grace", "joined", "loaded_first", "loaded_rows",
      "loaded_foreign_key", "loaded_regrouped", "loaded_stream"});
 
-/// Whether the step, or one before it, holds its results until their window has closed.
-bool is_delayed(const std::vector<step>& steps, const step& last) {
-  if (last.kind == step_kind::read) return false;
-  return (last.kind >= step_kind::final_windows && last.kind <= step_kind::final_sliding) ||
-         last.kind == step_kind::final_fold || last.kind == step_kind::final_cogroup ||
-         (joins_streams(last.kind) && last.kind != step_kind::join) ||
-         (last.kind == step_kind::look_up && last.table == table_kind::with_grace) ||
-         is_delayed(steps, steps[last.left]) || (has_two_inputs(last.kind) && is_delayed(steps, steps[last.right]));
-}
-
 template <typename Kind>
 Kind choose_between(std::mt19937_64& random, Kind first, Kind last) {
   const auto count = static_cast<std::uint64_t>(last) - static_cast<std::uint64_t>(first) + 1;
@@ -76,21 +66,16 @@ step choose_step(std::mt19937_64& random, const program& so_far) {
                is_loaded && so_far.has_watermarks ? table_kind::loaded_stream : table_kind::loaded_regrouped)};
   // `look_up` stands for several operators.
   if (random() % (is_loaded ? 2 : 6) == 0) out.kind = step_kind::look_up;
-  if (!is_delayed(so_far.steps, out)) return out;
-  // Behind final results, only an aggregate with final results of its own waits.
-  if (out.kind == step_kind::cogroup_fold) out.kind = step_kind::final_cogroup;
-  if (out.kind >= step_kind::fold && out.kind <= step_kind::window_fold) out.kind = step_kind::final_fold;
-  if (out.kind == step_kind::suppressed_fold) out.kind = step_kind::count;
   return out;
 }
 
 }  // namespace
 
-program make_program(std::uint64_t seed) {
+program make_program(std::uint64_t seed, bool has_option) {
   std::mt19937_64 random(seed);
   program out{.steps = std::vector<step>(inputs), .loads_all_tables = random() % 5 == 0};
-  out.has_watermarks = !out.loads_all_tables || random() % 2 == 0;
-  out.has_idle_time = out.has_watermarks && seed % 2 == 1;
+  out.has_watermarks = !has_option || !out.loads_all_tables || random() % 4 == 0;
+  out.has_idle_time = has_option && out.has_watermarks;
   int joins = 0;
   for (const std::size_t count = inputs + 3 + (random() % 4); out.steps.size() < count;) {
     const step next = choose_step(random, out);

@@ -101,7 +101,8 @@ inline constexpr std::size_t inputs = 3;
          joins_streams(kind);
 }
 
-[[nodiscard]] program make_program(std::uint64_t seed);
+/// With `has_option`, it has an idle time or no watermarks.
+[[nodiscard]] program make_program(std::uint64_t seed, bool has_option);
 [[nodiscard]] std::string describe(const program& of);
 
 }  // namespace moldau::timed_model

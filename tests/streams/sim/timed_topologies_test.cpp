@@ -18,8 +18,8 @@
 #include "tests/streams/sim/timed_topology.hpp"
 
 /// With watermarks or `load_first`, every step of a random topology gives the records of a batch computation, once
-/// each, and while the traffic goes on. Each topology runs on live traffic and on a backlog. Half of them have no
-/// option, and the others an idle time that covers a lagging partition.
+/// each, and while the traffic goes on. Each topology without an option runs on live traffic and on a backlog. Others
+/// have an idle time that covers a lagging partition, or no watermarks.
 namespace moldau::streams::timed_topologies {
 namespace {
 
@@ -48,8 +48,8 @@ bool joins_first_rows(const model::step& by) {
 
 class timed_run {
  public:
-  timed_run(moldau::testing::sim::simulator& world, traffic kind)
-      : cluster_(world, 1), random_(world.random().next()), traffic_(kind) {
+  timed_run(moldau::testing::sim::simulator& world, traffic kind, bool has_option)
+      : cluster_(world, 1), random_(world.random().next()), traffic_(kind), has_option_(has_option) {
     if (times_ == event_times::wall_clock && program_.has_watermarks) flow_.close_windows_by_wall_clock(3s);
     for (std::size_t i = 0; i < model::inputs; ++i)
       cluster_.create(input_topic(i), partitions, {{"retention.ms", "-1"}});
@@ -288,11 +288,12 @@ class timed_run {
   streams_world cluster_;
   std::mt19937_64 random_;
   traffic traffic_;
-  model::program program_ = model::make_program(random_());
+  bool has_option_;
+  model::program program_ = model::make_program(random_(), has_option_);
   const std::vector<model::step>& steps_ = program_.steps;
   event_times times_ = static_cast<event_times>(below(3));
   incident incident_ = static_cast<incident>(below(4));
-  bool is_exactly_once_ = below(2) == 0 || incident_ == incident::kill;
+  bool is_exactly_once_ = below(2) == 0 || incident_ == incident::kill || !has_option_;
   number lagging_partition_ = program_.has_idle_time || !program_.has_watermarks ? below(partitions) : -1;
   number checked_until_ms_ = INT64_MAX;
   result_keys seen_;
@@ -306,21 +307,29 @@ class timed_run {
   simulated_instance& second_ = cluster_.add_instance();
 };
 
-void check_seeds(traffic kind) {
+/// Without `kind`, the seed chooses the traffic.
+void check_seeds(std::optional<traffic> kind, bool has_option) {
   namespace sim = moldau::testing::sim;
-  EXPECT_TRUE(sim::for_each_seed({.count = 20,
-                                  .settings = [](std::uint64_t) { return sim::calm(); },
-                                  .failed = [] { return ::testing::Test::HasFailure(); },
-                                  .log_lines = 20},
-                                 [kind](sim::simulator& world) { timed_run(world, kind).run(); }));
+  EXPECT_TRUE(sim::for_each_seed(
+      {.count = 20,
+       .settings = [](std::uint64_t) { return sim::calm(); },
+       .failed = [] { return ::testing::Test::HasFailure(); },
+       .log_lines = 20},
+      [=](sim::simulator& world) {
+        timed_run(world, kind ? *kind : static_cast<traffic>(world.random().next() % 2), has_option).run();
+      }));
 }
 
-TEST(TimedTopologies, GiveTheRecordsOfABatchComputationOnLiveTraffic) {
-  check_seeds(traffic::live);
+TEST(TimedTopologies, WithNoOptionGiveTheRecordsOfABatchComputationOnLiveTraffic) {
+  check_seeds(traffic::live, /*has_option=*/false);
 }
 
-TEST(TimedTopologies, GiveTheRecordsOfABatchComputationOnABacklog) {
-  check_seeds(traffic::backlog);
+TEST(TimedTopologies, WithNoOptionGiveTheRecordsOfABatchComputationOnABacklog) {
+  check_seeds(traffic::backlog, /*has_option=*/false);
+}
+
+TEST(TimedTopologies, WithOptionsGiveTheRecordsOfABatchComputation) {
+  check_seeds(std::nullopt, /*has_option=*/true);
 }
 
 }  // namespace

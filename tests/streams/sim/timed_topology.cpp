@@ -9,6 +9,8 @@
 
 #include "moldau/streams/record_processor.hpp"
 #include "moldau/streams/table_joins.hpp"
+#include "streams/topology/time_order.hpp"
+#include "streams/topology/topology_parts.hpp"
 #include "tests/streams/sim/batch_model.hpp"
 #include "tests/streams/sim/batch_step.hpp"
 #include "tests/streams/sim/timed_model.hpp"
@@ -53,8 +55,12 @@ number_stream by_record_key(const table<Key, number>& results) {
 template <typename Windows>
 number_stream sum_windows(const number_stream& from, const Windows& windows, bool suppresses) {
   const auto grouped = from.group_by_key().windowed(windows);
-  return by_record_key(suppresses ? grouped.reduce(std::plus<number>()).suppress(until_window_closes())
-                                  : grouped.emit_on_close().reduce(std::plus<number>()));
+  const auto sums = (suppresses ? grouped : grouped.emit_on_close()).reduce(std::plus<number>());
+  // Directly behind an outer join, a `reduce` is refused. Python's `sum` says in this way that it needs no order.
+  topology& in = *from.position().in;
+  const std::string node = sums.position().at.node;
+  if (!in.parts().at(node).order.refusal.empty()) set_aggregate_order(in, node, false);
+  return by_record_key(suppresses ? sums.suppress(until_window_closes()) : sums);
 }
 
 /// Gives each record its time as its value, so that the order among the records of one key and time doesn't matter.

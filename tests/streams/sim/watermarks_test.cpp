@@ -539,7 +539,7 @@ TEST_P(Watermarks, TheWallClockAlsoWaitsAfterAnOutageThatIsHardlyLongerThanTheId
     write_all(second, second + 1);
   }
   // At-least-once would repeat the records that it hasn't committed.
-  cluster_.live(200ms);
+  ASSERT_TRUE(cluster_.await([&] { return cluster_.is_committed("in"); }, 1s));
   cluster_.brokers().at(0).host().pause(11s);
   cluster_.live(20s);
   write_all(20, 40);

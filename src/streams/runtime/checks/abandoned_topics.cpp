@@ -14,14 +14,9 @@
 namespace moldau::streams {
 namespace {
 
-using group_commits = std::map<topic_partition, client::committed_offset>;
 using partition_offsets = std::map<topic_partition, offset>;
 
 constexpr std::chrono::seconds abandoned_request_timeout{10};
-
-std::uint32_t written_topic_key(std::size_t number) {
-  return operator_key(fmt::format(" written topic {}", number));
-}
 
 /// Another application's id may begin with this one's, so the name alone proves nothing.
 bool may_be_abandoned(const std::string& topic, const application_plan& plan) {
@@ -33,23 +28,19 @@ bool may_be_abandoned(const std::string& topic, const application_plan& plan) {
 }
 
 /// The hashes of the names of the internal topics that were written or read.
-std::set<std::uint32_t> used_topic_hashes(const group_commits& commits, const application_plan& plan) {
-  std::set<std::uint32_t> out;
+std::set<name_id> used_topic_hashes(const group_commits& commits, const application_plan& plan) {
+  std::set<name_id> out(std::from_range, read_program_facts(plan.parts(), commits).written_topics);
   for (const auto& [partition, commit] : commits) {
     if (may_be_abandoned(partition.topic, plan) || plan.inputs.contains(partition.topic))
-      out.insert(operator_key(partition.topic));
-    const store_formats formats = read_offset_metadata(commit.metadata).formats;
-    for (std::size_t number = 0; formats.contains(written_topic_key(number)); ++number) {
-      out.insert(formats.at(written_topic_key(number)));
-    }
+      out.insert(id_of(partition.topic));
   }
   return out;
 }
 
 /// Those of them that the plan lacks.
-std::set<std::uint32_t> abandoned_topic_hashes(const group_commits& commits, const application_plan& plan) {
-  std::set<std::uint32_t> out = used_topic_hashes(commits, plan);
-  for (const auto& [topic, input] : plan.inputs) out.erase(operator_key(topic));
+std::set<name_id> abandoned_topic_hashes(const group_commits& commits, const application_plan& plan) {
+  std::set<name_id> out = used_topic_hashes(commits, plan);
+  for (const auto& [topic, input] : plan.inputs) out.erase(id_of(topic));
   return out;
 }
 
@@ -60,10 +51,10 @@ bool fed_removed_store(std::string_view topic, const std::vector<client::listed_
   constexpr std::string_view ending = "-repartition";
   if (!topic.ends_with(ending)) return false;
   const std::string changelog = fmt::format("{}-changelog", topic.substr(0, topic.size() - ending.size()));
-  const std::set<std::uint32_t> used = used_topic_hashes(commits, plan);
+  const std::set<name_id> used = used_topic_hashes(commits, plan);
   return std::ranges::count(all, changelog, &client::listed_topic::name) > 0 &&
          std::ranges::none_of(plan.internal_topics, [&](const planned_topic& each) {
-           return each.is_changelog ? each.name == changelog : !used.contains(operator_key(each.name));
+           return each.is_changelog ? each.name == changelog : !used.contains(id_of(each.name));
          });
 }
 
@@ -113,20 +104,13 @@ rt::task<result<std::string>> find_unread_topic(client::consumer& reader, partit
 
 }  // namespace
 
-void add_written_topics(const application_plan& plan, task_id task, store_formats& to_commit) {
-  std::size_t number = 0;
+std::vector<name_id> find_written_topics(const application_plan& plan, task_id task) {
+  std::vector<name_id> out;
   for (const std::string& name : plan.groups[static_cast<std::size_t>(task.subtopology)].nodes) {
     const std::string& topic = plan.parts().at(name).sink.topic;
-    if (!plan.parts().is_internal(topic)) continue;
-    to_commit[written_topic_key(number++)] = operator_key(plan.topic_in_cluster(topic));
+    if (plan.parts().is_internal(topic)) out.push_back(id_of(plan.topic_in_cluster(topic)));
   }
-}
-
-bool mentions_written_topic(const store_formats& committed, const std::string& topic) {
-  for (std::size_t number = 0; committed.contains(written_topic_key(number)); ++number) {
-    if (committed.at(written_topic_key(number)) == operator_key(topic)) return true;
-  }
-  return false;
+  return out;
 }
 
 bool mentions_abandoned_topics(const group_commits& commits, const application_plan& plan) {
@@ -139,13 +123,13 @@ rt::task<result<abandoned_records>> find_abandoned_records(client::admin& admin,
   MOLDAU_CO_TRY_ASSIGN(
       const group_commits commits,
       co_await admin.group_offsets(plan.application_id).within(abandoned_request_timeout).stopped_by(stop));
-  const std::set<std::uint32_t> hashes = abandoned_topic_hashes(commits, plan);
+  const std::set<name_id> hashes = abandoned_topic_hashes(commits, plan);
   if (hashes.empty()) co_return out;
   MOLDAU_CO_TRY_ASSIGN(const auto topics,
                        co_await admin.list_topics().within(abandoned_request_timeout).stopped_by(stop));
   std::map<topic_partition, client::offset_spec> partitions;
   for (const client::listed_topic& topic : topics) {
-    if (!may_be_abandoned(topic.name, plan) || !hashes.contains(operator_key(topic.name))) continue;
+    if (!may_be_abandoned(topic.name, plan) || !hashes.contains(id_of(topic.name))) continue;
     if (fed_removed_store(topic.name, topics, commits, plan)) continue;
     for (std::int32_t number = 0; std::cmp_less(number, topic.partitions); ++number) {
       partitions[{topic.name, partition_id(number)}] = client::offset_spec::latest();

@@ -7,20 +7,18 @@
 #include "core/rt/task.hpp"
 #include "moldau/client/admin.hpp"
 #include "moldau/client/consumer.hpp"
-#include "streams/runtime/commit/offset_metadata.hpp"
+#include "streams/runtime/commit/task_commit.hpp"
 #include "streams/topology/plan.hpp"
 
 /// A new version of a program may drop or rename an internal topic. The input of the records that wait there has been
 /// committed, so they would be lost.
 namespace moldau::streams {
 
-/// Adds to a commit the internal topics that the task writes, because their readers may never have committed.
-void add_written_topics(const application_plan& plan, task_id task, store_formats& to_commit);
-[[nodiscard]] bool mentions_written_topic(const store_formats& committed, const std::string& topic);
+/// For `program_facts::written_topics`.
+[[nodiscard]] std::vector<name_id> find_written_topics(const application_plan& plan, task_id task);
 
 /// Whether the group's commits mention an internal topic that the plan lacks.
-[[nodiscard]] bool mentions_abandoned_topics(const std::map<topic_partition, client::committed_offset>& commits,
-                                             const application_plan& plan);
+[[nodiscard]] bool mentions_abandoned_topics(const group_commits& commits, const application_plan& plan);
 
 struct abandoned_records {
   /// A message about a topic with unread records, or empty. Watermarks and aborted records don't count.

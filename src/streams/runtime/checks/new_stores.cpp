@@ -7,9 +7,9 @@
 #include <vector>
 
 #include "streams/runtime/checks/abandoned_topics.hpp"
-#include "streams/runtime/commit/offset_metadata.hpp"
 #include "streams/runtime/commit/store_formats.hpp"
 #include "streams/runtime/commit/table_topics.hpp"
+#include "streams/runtime/commit/task_commit.hpp"
 #include "streams/state/replaced_rows.hpp"
 #include "streams/state/waiting_records.hpp"
 #include "streams/topology/derived_names.hpp"
@@ -52,8 +52,7 @@ std::optional<std::string> find_read_input(const application_plan& plan, const s
 }
 
 /// The internal topics that the last version of the program didn't write. Their commits are of a version before it.
-std::set<std::string> find_unwritten_topics(const application_plan& plan,
-                                            const std::map<topic_partition, client::committed_offset>& commits) {
+std::set<std::string> find_unwritten_topics(const application_plan& plan, const group_commits& commits) {
   std::set<std::string> committed_topics;
   for (const auto& [partition, commit] : commits) committed_topics.insert(partition.topic);
   std::set<std::string> out;
@@ -65,31 +64,28 @@ std::set<std::string> find_unwritten_topics(const application_plan& plan,
     const std::string name = plan.topic_in_cluster(copy);
     if (!committed_topics.contains(topic) && committed_topics.contains(name)) out.erase(name);
   }
-  for (const auto& [partition, commit] : commits) {
-    const store_formats formats = read_offset_metadata(commit.metadata).formats;
-    std::erase_if(out, [&](const std::string& topic) { return mentions_written_topic(formats, topic); });
-  }
+  const std::vector<name_id> written = read_program_facts(plan.parts(), commits).written_topics;
+  std::erase_if(out, [&](const std::string& topic) { return std::ranges::contains(written, id_of(topic)); });
   return out;
 }
 
 /// A store of the commits that the program no longer has, and whose default name differs only in the step's number.
 std::optional<std::string> find_former_name(const topology_parts& parts, const store_spec& store,
-                                            const store_formats& committed) {
+                                            const program_facts& committed) {
   constexpr std::size_t digits = 10;
   constexpr std::int32_t removed_steps_max = 200;
-  store_spec former = store;
-  former.name = usual_name_of(parts, store.name);
-  const std::size_t at = former.name.find("-000000");
+  std::string former = usual_name_of(parts, store.name);
+  const std::size_t at = former.find("-000000");
   if (at == std::string::npos) return std::nullopt;
   for (std::int32_t number = 0; number < parts.next_number + removed_steps_max; ++number) {
-    former.name.replace(at + 1, digits, fmt::format("{:010}", number));
-    if (!parts.stores.contains(former.name) && mentions_store(committed, former)) return former.name;
+    former.replace(at + 1, digits, fmt::format("{:010}", number));
+    if (!parts.stores.contains(former) && committed.mentions(former)) return former;
   }
   return std::nullopt;
 }
 
 result<void> check_table_topics(const application_plan& plan, const application_options& options,
-                                const std::map<topic_partition, client::committed_offset>& commits) {
+                                const group_commits& commits) {
   const std::optional<replaced_topic> found = find_replaced_topic(plan.parts(), commits);
   if (!found) return {};
   const std::string problem = fmt::format(
@@ -119,9 +115,9 @@ std::string_view describe_stale_rows(const topology_parts& parts, const store_sp
 /// A table's aggregate subtracts each old row by the present steps, so their change leaves wrong totals for good. A
 /// stored table's row stays outdated until its next update, which may never come.
 result<void> check_changed_steps(const application_plan& plan, const application_options& options,
-                                 const store_spec& store, const std::vector<store_formats>& commits) {
+                                 const store_spec& store, const std::vector<program_facts>& commits) {
   const topology_parts& parts = plan.parts();
-  const auto differs = [&](const store_formats& each) { return has_changed_steps(parts, store, each); };
+  const auto differs = [&](const program_facts& each) { return has_changed_steps(parts, store, each); };
   if (std::ranges::none_of(commits, differs)) return {};
   std::string problem = fmt::format(
       "the steps before store {} have changed, so {}: undo the change, or stop all instances and run `moldau streams "
@@ -144,26 +140,25 @@ result<void> check_changed_steps(const application_plan& plan, const application
 
 }  // namespace
 
-std::vector<std::string> find_copies_that_reopen_windows(
-    const application_plan& plan, const std::map<topic_partition, client::committed_offset>& commits) {
+std::vector<std::string> find_copies_that_reopen_windows(const application_plan& plan, const group_commits& commits) {
   const topology_parts& parts = plan.parts();
   const std::set<std::string> unwritten_topics = find_unwritten_topics(plan, commits);
-  store_formats committed;
-  for (const auto& [partition, commit] : commits) committed.merge(read_offset_metadata(commit.metadata).formats);
+  const program_facts committed = read_program_facts(parts, commits);
   // Steps that already follow a repartition topic keep their times in its commits.
-  store_formats staying;
+  program_facts staying;
   for (const auto& [partition, commit] : commits) {
     const auto input = plan.inputs.find(partition.topic);
     if (input == plan.inputs.end() || unwritten_topics.contains(partition.topic)) continue;
-    if (parts.is_internal(input->second.topic)) staying.merge(read_offset_metadata(commit.metadata).formats);
+    if (parts.is_internal(input->second.topic))
+      staying.merge(read_commit(parts, partition.topic, commit.metadata).program);
   }
   const auto has_times = [&](const std::string& name) {
     const node_spec& node = parts.at(name);
     return std::ranges::any_of(node.stores, [&](const std::string& each) {
       const store_spec& store = parts.stores.at(each);
       const bool is_timed = store.kind != store_kind::key_value || store.history_ms || !node.suppression_store.empty();
-      return is_timed && !holds_replaced_rows(store) && !holds_waiting_records(store) &&
-             mentions_store(committed, store) && !mentions_store(staying, store);
+      return is_timed && !holds_replaced_rows(store) && !holds_waiting_records(store) && committed.mentions(each) &&
+             !staying.mentions(each);
     });
   };
   std::vector<std::string> out;
@@ -176,16 +171,14 @@ std::vector<std::string> find_copies_that_reopen_windows(
 }
 
 result<void> check_new_stores(const application_plan& plan, const application_options& options,
-                              const std::map<topic_partition, client::committed_offset>& commits,
-                              const std::set<std::string>& existing_topics) {
+                              const group_commits& commits, const std::set<std::string>& existing_topics) {
   std::set<std::string> read_topics;
-  store_formats formats;
-  std::vector<store_formats> each_commit;
+  program_facts committed;
+  std::vector<program_facts> each_commit;
   for (const auto& [partition, commit] : commits) {
     // Offsets without metadata were chosen by a reset.
     if (commit.offset.value() > 0 && !commit.metadata.empty()) read_topics.insert(partition.topic);
-    const store_formats& committed = each_commit.emplace_back(read_offset_metadata(commit.metadata).formats);
-    formats.insert(committed.begin(), committed.end());
+    committed.merge(each_commit.emplace_back(read_commit(plan.parts(), partition.topic, commit.metadata).program));
   }
   MOLDAU_TRY(check_table_topics(plan, options, commits));
   for (const auto& [name, store] : plan.parts().stores)
@@ -206,7 +199,7 @@ result<void> check_new_stores(const application_plan& plan, const application_op
   for (const auto& [name, store] : plan.parts().stores) {
     if (!store.logged || !store.source_topic.empty() || plan.parts().batch_stores.contains(name)) continue;
     if (holds_replaced_rows(store) || holds_waiting_records(store)) continue;
-    if (has_stopped_holding_results(plan.parts(), store, formats)) {
+    if (committed.of(name).holds_results && !plan.parts().stores_with_held_results.contains(name)) {
       options.client.log(
           client::log_severity::warn,
           fmt::format("store {} no longer holds its results back, as with emit_on_close or suppress. The results that "
@@ -214,9 +207,9 @@ result<void> check_new_stores(const application_plan& plan, const application_op
                       "all instances and run `moldau streams reset {} --execute`",
                       name, plan.application_id));
     }
-    if (mentions_store(formats, store)) {
+    if (committed.mentions(name)) {
       // Commits name the written topics since they name the ends of changelogs.
-      if (committed_changelog_end(name, formats) == 0) continue;
+      if (committed.of(name).changelog_end == 0) continue;
       const std::optional<std::string> own = find_read_input(plan, name, read_topics, existing_topics);
       if (!own || last_read_topics.contains(*own)) continue;
       if (const auto missed = find_read_input(plan, name, last_read_topics, written_topics)) {
@@ -226,10 +219,11 @@ result<void> check_new_stores(const application_plan& plan, const application_op
       continue;
     }
     // Commits of early releases name no stores, and none names a store without a format.
-    if ((formats.empty() || store.format.empty()) && existing_topics.contains(plan.changelog_of(store))) continue;
+    if ((committed == program_facts() || store.format.empty()) && existing_topics.contains(plan.changelog_of(store)))
+      continue;
     const std::optional<std::string> topic = find_read_input(plan, name, read_topics, existing_topics);
     if (!topic) continue;
-    if (const std::optional<std::string> former = find_former_name(plan.parts(), store, formats)) {
+    if (const std::optional<std::string> former = find_former_name(plan.parts(), store, committed)) {
       return fail(errc::invalid_argument,
                   fmt::format("store {} is now called {}, because it had no name of its own and the steps before it "
                               "have changed, so its rows would be lost. "

@@ -14,10 +14,6 @@
 namespace moldau::streams {
 namespace {
 
-std::uint32_t misplaced_keys_key(const std::string& topic) {
-  return operator_key(topic + " partitioner");
-}
-
 /// Leaves out topics whose sinks choose the partitions themselves.
 bool reads_repartition_topic(const topology_parts& parts, const subtopology& group) {
   return std::ranges::any_of(parts.nodes, [&](const auto& each) {
@@ -52,10 +48,6 @@ bool is_looked_up_by_foreign_key(const topology_parts& parts, const node_spec& s
       return false;
     return ancestors_of(parts, parts.at(topic->second.partitioned_like)).contains(&source);
   });
-}
-
-std::uint32_t store_placement_key(const std::string& store) {
-  return operator_key(store + " placement");
 }
 
 /// Commits record these numbers.
@@ -109,31 +101,22 @@ std::optional<std::uint32_t> placement_of_store(const thread_services& with, con
   return number;
 }
 
-/// The placement of a store's rows, if a commit of `topic` says that the input's producers have chosen it.
-std::optional<key_placement> find_input_placement(const std::string& store, const std::string& topic,
-                                                  const store_formats& committed) {
-  const auto before = committed.find(store_placement_key(store));
-  if (before == committed.end() || before->second != placed_as_input) return std::nullopt;
-  const auto samples = committed.find(misplaced_keys_key(topic));
-  return key_placement{samples == committed.end() ? 0 : samples->second};
-}
-
 }  // namespace
 
-void keep_partitioners(application_plan& plan, client::partitioner usual,
-                       const std::map<topic_partition, client::committed_offset>& commits) {
+void keep_partitioners(application_plan& plan, client::partitioner usual, const group_commits& commits) {
   std::map<std::size_t, key_placement> sampled;
+  std::vector<task_commit> each_commit;
+  for (const auto& [partition, commit] : commits)
+    each_commit.push_back(read_commit(plan.parts(), partition.topic, commit.metadata));
   for (const auto& [name, store] : plan.parts().stores) {
     const std::optional<store_placement> now = find_store_placement(plan, name);
     if (!now || !now->is_repartitioned) continue;
-    for (const auto& [partition, commit] : commits) {
-      const store_formats committed = read_offset_metadata(commit.metadata).formats;
-      if (const auto input = find_input_placement(name, partition.topic, committed))
-        sampled[now->subtopology].bits |= input->bits;
-      const auto before = committed.find(store_placement_key(name));
-      if (before == committed.end() || (before->second & placed_as_before) == 0) continue;
+    for (const task_commit& committed : each_commit) {
+      const std::optional<std::uint32_t> before = committed.program.of(name).placement;
+      if (before == placed_as_input) sampled[now->subtopology].bits |= committed.input.key_placement;
+      if ((before.value_or(0) & placed_as_before) == 0) continue;
       // The number has the bit of the hash that is used, and a placement has those of the others.
-      plan.kept_partitioners[now->subtopology] = key_placement{~before->second}.fitting_partitioner().value_or(usual);
+      plan.kept_partitioners[now->subtopology] = key_placement{~*before}.fitting_partitioner().value_or(usual);
     }
   }
   for (const auto& [group, placement] : sampled) {
@@ -142,11 +125,9 @@ void keep_partitioners(application_plan& plan, client::partitioner usual,
   }
 }
 
-void add_store_placements(const thread_services& with, task_id task, store_formats& to_commit) {
-  for (const store_spec* store : with.plan.stores_of(task)) {
-    if (const auto placement = placement_of_store(with, store->name))
-      to_commit[store_placement_key(store->name)] = *placement;
-  }
+void add_store_placements(const thread_services& with, task_id task, program_facts& to_commit) {
+  for (const store_spec* store : with.plan.stores_of(task))
+    to_commit.add(store->name).placement = placement_of_store(with, store->name);
   // A version without the repartition topic doesn't read that topic's commits, so its writers record the stores too.
   const topology_parts& parts = with.plan.parts();
   const auto writes_internal_topic = [&](const std::string& node) {
@@ -156,18 +137,18 @@ void add_store_placements(const thread_services& with, task_id task, store_forma
     return;
   for (const auto& [name, store] : parts.stores) {
     const std::uint32_t placement = placement_of_store(with, name).value_or(placed_as_input);
-    if (placement != placed_as_input) to_commit[store_placement_key(name)] = placement;
+    if (placement != placed_as_input) to_commit.add(name).placement = placement;
   }
 }
 
 result<void> check_store_placements(const thread_services& with, const std::string& topic,
-                                    const store_formats& committed) {
+                                    const task_commit& committed) {
   const application_plan& plan = with.plan;
   for (const auto& [name, store] : plan.parts().stores) {
-    const auto before = committed.find(store_placement_key(name));
-    if (before == committed.end() || placement_of_store(with, name).value_or(before->second) == before->second)
-      continue;
-    const std::optional<key_placement> input = find_input_placement(name, topic, committed);
+    const std::optional<std::uint32_t> before = committed.program.of(name).placement;
+    if (!before || placement_of_store(with, name).value_or(*before) == *before) continue;
+    std::optional<key_placement> input;
+    if (*before == placed_as_input) input = key_placement{committed.input.key_placement};
     const std::size_t group = find_store_placement(plan, name).value_or(store_placement()).subtopology;
     if (input && !input->rules_out(plan.partitioner_of(group, with.clients.producer.partitioner))) continue;
     const std::string reset =
@@ -184,9 +165,8 @@ result<void> check_store_placements(const thread_services& with, const std::stri
   return {};
 }
 
-partition_check::partition_check(thread_services& with, task& of, const task::input& from,
-                                 const store_formats& committed, store_formats& to_commit)
-    : with_(with), of_(of), task_(of.id()), from_(from), to_commit_(to_commit) {
+partition_check::partition_check(thread_services& with, task& of, const task::input& from, key_placement committed)
+    : with_(with), of_(of), task_(of.id()), from_(from) {
   const application_plan& plan = with.plan;
   const std::optional<task_input> input = plan.input_of(from.topic);
   if (!input || plan.parts().is_internal(input->topic) || plan.stores_of(task_).empty()) return;
@@ -198,9 +178,7 @@ partition_check::partition_check(thread_services& with, task& of, const task::in
   joins_repartitioned_ =
       std::erase_if(joined_, [&](const std::string& each) { return plan.parts().is_internal(each); }) > 0 ||
       is_looked_up_by_foreign_key(plan.parts(), task::source_of(from));
-  if (const auto found = committed.find(misplaced_keys_key(from.topic)); found != committed.end()) {
-    report(with.held->placements().add(from.topic, {found->second}, std::nullopt, partitions_));
-  }
+  if (committed.bits != 0) report(with.held->placements().add(from.topic, committed, std::nullopt, partitions_));
 }
 
 void partition_check::check(bytes_view key) {
@@ -222,7 +200,6 @@ void partition_check::check(bytes_view key) {
 void partition_check::report(key_placement placement) {
   if (std::exchange(reported_, placement).bits == placement.bits) return;
   fitting_ = placement.fitting_partitioner();
-  to_commit_[misplaced_keys_key(from_.topic)] = placement.bits;
   const auto warn_once = [&](const std::string& text) {
     if (with_.held->placements().is_new_warning(text)) with_.warn("{}", text);
   };

@@ -7,10 +7,10 @@
 #include <array>
 #include <cstdint>
 #include <optional>
+#include <ranges>
 #include <set>
 #include <string>
 
-#include "core/bytes/murmur2.hpp"
 #include "streams/runtime/commit/table_topics.hpp"
 
 namespace moldau::streams {
@@ -25,15 +25,9 @@ bool has_format(const store_spec& store) {
   return !store.format.empty() && (store.logged || !store.in_memory);
 }
 
-/// No store's name has a space, so this is no operator's key.
-std::uint32_t format_key(const store_spec& store) {
-  return operator_key(store.name + " format");
-}
-
 std::uint32_t format_number(const store_spec& store) {
-  const auto hash = [](std::string_view text) { return static_cast<std::uint32_t>(bytes::murmur2(as_bytes(text))); };
-  return (store.source_topic.empty() ? 0 : source_topic_bit) | (hash(store.format) & kind_bits) |
-         (store.windows.empty() ? 0 : hash(store.windows) & window_bits);
+  return (store.source_topic.empty() ? 0 : source_topic_bit) | (id_of(store.format) & kind_bits) |
+         (store.windows.empty() ? 0 : id_of(store.windows) & window_bits);
 }
 
 /// Empty if the store can use the committed rows.
@@ -51,73 +45,9 @@ std::string describe_format_change(const store_spec& store, std::uint32_t commit
   return {};
 }
 
-std::uint32_t contents_key(const store_spec& store) {
-  return operator_key(store.name + " values");
-}
-
-std::uint32_t canonical_keys_key() {
-  return operator_key(" canonical keys");
-}
-
-std::uint32_t json_counts_key() {
-  return operator_key(" JSON counts");
-}
-
-std::uint32_t repartitioned_inputs_key() {
-  return operator_key(" repartitioned inputs");
-}
-
-std::uint32_t key_form_key(const store_spec& store) {
-  return operator_key(store.name + " keys");
-}
-
-std::uint32_t unlogged_key(const store_spec& store) {
-  return operator_key(store.name + " unlogged");
-}
-
-std::uint32_t changelog_end_key(std::string_view store) {
-  return operator_key(fmt::format("{} changelog end", store));
-}
-
-std::uint32_t lost_changelog_key(std::string_view store) {
-  return operator_key(fmt::format("{} lost changelog", store));
-}
-
-std::uint32_t waiting_records_key() {
-  return operator_key(" waiting records");
-}
-
-/// Commits of release 0.8 have this in place of a `batch_steps_number` while only sorted records wait.
-constexpr std::uint32_t sorted_records_number = 0;
-
-/// Its number tells how many stores have a `sorted_store_key`.
-std::uint32_t sorted_stores_key() {
-  return operator_key(" sorted stores");
-}
-
-std::uint32_t sorted_store_key(std::string_view store) {
-  return operator_key(fmt::format("{} sorted", store));
-}
-
-std::uint32_t batch_steps_number(const topology_parts& parts) {
-  return operator_key(fmt::format("{}", fmt::join(parts.batch_stores, " ")));
-}
-
 template <typename T>
 bool writes_plain(const any_serde& serde) {
   return make_serde<T>()->writes_like(serde) || make_serde<std::optional<T>>()->writes_like(serde);
-}
-
-std::uint32_t field_key(const store_spec& store) {
-  return operator_key(store.name + " field");
-}
-
-std::uint32_t held_results_key(const store_spec& store) {
-  return operator_key(store.name + " held results");
-}
-
-std::uint32_t steps_key(const store_spec& store) {
-  return operator_key(store.name + " steps");
 }
 
 /// Appends the kinds of the steps that compute a table's rows, back to the nearest topics and aggregates.
@@ -151,13 +81,8 @@ std::string fingerprint_steps(const topology_parts& parts, const store_spec& sto
   return {};
 }
 
-/// Each such entry holds the hashes of two members.
-std::uint32_t members_key(const store_spec& store, std::size_t entry) {
-  return operator_key(fmt::format("{} members {}", store.name, entry));
-}
-
 std::uint32_t member_hash(const std::string& member) {
-  return operator_key(member) & 0xFFFFU;
+  return id_of(member) & 0xFFFFU;
 }
 
 /// The rows of a `reduce` begin as copies of records, which may have further members. So only the type that wrote them
@@ -168,36 +93,26 @@ const value_members* find_members(const topology_parts& parts, const store_conte
   return members.written.empty() ? nullptr : &members;
 }
 
-void add_members(const store_spec& store, const value_members& members, store_formats& to) {
+std::vector<name_id> hash_members(const value_members& members) {
   constexpr std::size_t members_max = 256;
-  const std::size_t count = std::min(members.written.size(), members_max);
-  for (std::size_t i = 0; i < count; i += 2) {
-    to[members_key(store, i / 2)] =
-        (member_hash(members.written[i]) << 16U) | member_hash(members.written[std::min(i + 1, count - 1)]);
-  }
+  return {std::from_range, members.written | std::views::take(members_max) | std::views::transform(member_hash)};
 }
 
-bool drops_members(const store_spec& store, const value_members& members, const store_formats& committed) {
-  std::set<std::uint32_t> kept;
-  for (const std::string& member : members.kept) kept.insert(member_hash(member));
-  for (std::size_t entry = 0; committed.contains(members_key(store, entry)); ++entry) {
-    const std::uint32_t pair = committed.at(members_key(store, entry));
-    if (!kept.contains(pair >> 16U) || !kept.contains(pair & 0xFFFFU)) return true;
-  }
-  return false;
+bool drops_members(const value_members& members, const store_facts& committed) {
+  const std::set<name_id> kept(std::from_range, members.kept | std::views::transform(member_hash));
+  return !std::ranges::all_of(committed.members, [&](name_id each) { return kept.contains(each); });
 }
 
 /// Empty if the rows keep their meaning, or if that isn't known.
-std::string describe_meaning_change(const topology_parts& parts, const store_spec& store, const store_contents& now,
-                                    const store_formats& committed) {
-  if (const auto found = committed.find(field_key(store)); found != committed.end() && !now.field.empty()) {
-    if (found->second != operator_key(now.field) && found->second != operator_key(now.former_field)) {
-      return fmt::format("now aggregates the field {}, but its rows hold another (formerly= names a renamed field)",
-                         now.field);
-    }
+std::string describe_meaning_change(const topology_parts& parts, const store_contents& now,
+                                    const store_facts& committed) {
+  if (committed.field && !now.field.empty() && committed.field != id_of(now.field) &&
+      committed.field != id_of(now.former_field)) {
+    return fmt::format("now aggregates the field {}, but its rows hold another (formerly= names a renamed field)",
+                       now.field);
   }
   const value_members* const members = find_members(parts, now);
-  if (members == nullptr || !drops_members(store, *members, committed)) return {};
+  if (members == nullptr || !drops_members(*members, committed)) return {};
   return "now has a type that would lose a member or digits of its rows (allow_loss=True in the serde accepts that)";
 }
 
@@ -258,23 +173,14 @@ std::string describe_key_change(std::uint32_t now, std::uint32_t committed) {
   return lower == 0 || lower == higher ? "" : "now has keys of another type or schema, so it wouldn't find its rows";
 }
 
-std::string describe_store_change(const topology_parts& parts, const store_spec& store,
-                                  const store_formats& committed) {
-  std::string change;
-  if (const auto found = committed.find(format_key(store)); found != committed.end()) {
-    change = describe_format_change(store, found->second);
-  }
-  if (store.logged && committed.contains(unlogged_key(store))) return "now has a changelog, which would lack its rows";
-  const auto contents = parts.contents.find(store.name);
-  if (contents == parts.contents.end()) return change;
-  if (const auto found = committed.find(contents_key(store)); found != committed.end() && change.empty()) {
-    change =
-        describe_contents_change(contents_number(parts, contents->second), found->second, contents->second.is_state);
-  }
-  if (const auto found = committed.find(key_form_key(store)); found != committed.end() && change.empty()) {
-    change = describe_key_change(key_form_number(parts, contents->second), found->second);
-  }
-  return change.empty() ? describe_meaning_change(parts, store, contents->second, committed) : change;
+std::string describe_store_change(const topology_parts& parts, const store_spec& store, const store_facts& committed) {
+  if (store.logged && committed.is_unlogged) return "now has a changelog, which would lack its rows";
+  std::string change = committed.format ? describe_format_change(store, *committed.format) : "";
+  if (!change.empty() || !parts.contents.contains(store.name)) return change;
+  const store_contents& now = parts.contents.at(store.name);
+  if (committed.values) change = describe_contents_change(contents_number(parts, now), *committed.values, now.is_state);
+  if (committed.keys && change.empty()) change = describe_key_change(key_form_number(parts, now), *committed.keys);
+  return change.empty() ? describe_meaning_change(parts, now, committed) : change;
 }
 
 }  // namespace
@@ -288,117 +194,49 @@ value_encoding encoding_of(const topology_parts& parts, const serde_ptr& serde) 
   return writes_plain<double>(*serde) ? value_encoding::float64 : value_encoding::other;
 }
 
-store_formats formats_of(const topology_parts& parts, const std::vector<const store_spec*>& stores) {
-  store_formats out;
+program_facts facts_of(const topology_parts& parts, const std::vector<const store_spec*>& stores) {
+  program_facts out{.has_canonical_keys = parts.interpreter && parts.interpreter->uses_canonical_keys(),
+                    .has_plain_values = parts.interpreter && parts.interpreter->uses_plain_values(),
+                    .repartitions_inputs = parts.watermark_idle_ms && !parts.reads_inputs_directly};
   for (const store_spec* store : stores) {
     if (!has_format(*store)) continue;
-    out[format_key(*store)] = format_number(*store);
-    if (const std::string steps = fingerprint_steps(parts, *store); !steps.empty())
-      out[steps_key(*store)] = operator_key(steps);
-    add_table_topics(parts, *store, out);
-    if (!store->logged) out[unlogged_key(*store)] = 0;
-    if (parts.stores_with_held_results.contains(store->name)) out[held_results_key(*store)] = 0;
-    if (const auto contents = parts.contents.find(store->name); contents != parts.contents.end()) {
-      out[contents_key(*store)] = contents_number(parts, contents->second);
-      out[key_form_key(*store)] = key_form_number(parts, contents->second);
-      if (!contents->second.field.empty()) out[field_key(*store)] = operator_key(contents->second.field);
-      if (const value_members* members = find_members(parts, contents->second)) add_members(*store, *members, out);
-    }
+    store_facts& facts = out.add(store->name) = {.format = format_number(*store),
+                                                 .table_topics = find_table_topic_ids(parts, *store),
+                                                 .is_unlogged = !store->logged,
+                                                 .holds_results = parts.stores_with_held_results.contains(store->name)};
+    if (const std::string steps = fingerprint_steps(parts, *store); !steps.empty()) facts.steps = id_of(steps);
+    if (!parts.contents.contains(store->name)) continue;
+    const store_contents& contents = parts.contents.at(store->name);
+    facts.values = contents_number(parts, contents);
+    facts.keys = key_form_number(parts, contents);
+    if (!contents.field.empty()) facts.field = id_of(contents.field);
+    if (const value_members* members = find_members(parts, contents)) facts.members = hash_members(*members);
   }
-  // The lowest number is the last to be left out of a full commit.
-  if (parts.interpreter && parts.interpreter->uses_canonical_keys()) out[canonical_keys_key()] = 0;
-  if (parts.interpreter && parts.interpreter->writes_counts_as_json()) out[json_counts_key()] = 0;
-  if (parts.watermark_idle_ms && !parts.reads_inputs_directly) out[repartitioned_inputs_key()] = 0;
   return out;
 }
 
-bool has_canonical_keys(const store_formats& committed) {
-  return committed.contains(canonical_keys_key());
-}
-
-bool has_json_counts(const store_formats& committed) {
-  return committed.contains(json_counts_key());
-}
-
-bool repartitions_inputs(const store_formats& committed) {
-  return committed.contains(repartitioned_inputs_key());
-}
-
-bool mentions_store(const store_formats& committed, const store_spec& store) {
-  return committed.contains(format_key(store));
-}
-
-bool has_stopped_holding_results(const topology_parts& parts, const store_spec& store, const store_formats& committed) {
-  return committed.contains(held_results_key(store)) && !parts.stores_with_held_results.contains(store.name);
-}
-
-bool has_changed_steps(const topology_parts& parts, const store_spec& store, const store_formats& committed) {
-  const auto before = committed.find(steps_key(store));
-  if (before == committed.end()) return false;
-  if (parts.contents.contains(store.name) && parts.contents.at(store.name).accepts_changed_steps) return false;
+bool has_changed_steps(const topology_parts& parts, const store_spec& store, const program_facts& committed) {
+  const std::optional<name_id> before = committed.of(store.name).steps;
+  if (!before || (parts.contents.contains(store.name) && parts.contents.at(store.name).accepts_changed_steps))
+    return false;
   const std::string steps = fingerprint_steps(parts, store);
-  return !steps.empty() && operator_key(steps) != before->second;
+  return !steps.empty() && id_of(steps) != *before;
 }
 
-bool is_older_commit_of(const topology_parts& parts, const store_spec& store, const store_formats& committed) {
-  return parts.contents.contains(store.name) && committed.contains(format_key(store)) &&
-         !committed.contains(contents_key(store));
+name_id id_of_batch_steps(const topology_parts& parts) {
+  return id_of(fmt::format("{}", fmt::join(parts.batch_stores, " ")));
 }
 
-bool has_waiting_records(const store_formats& committed) {
-  return committed.contains(waiting_records_key()) && committed.at(waiting_records_key()) != sorted_records_number;
-}
-
-bool note_waiting_records(const topology_parts& parts, bool has_any, store_formats& to_commit) {
-  if (parts.batch_stores.empty()) return false;
-  if (!has_any) return to_commit.erase(waiting_records_key()) > 0;
-  return to_commit.try_emplace(waiting_records_key(), batch_steps_number(parts)).second;
-}
-
-bool note_sorted_stores(const std::map<std::string_view, bool>& has_records, store_formats& to_commit) {
-  bool has_changed = false;
-  to_commit.erase(sorted_stores_key());
-  for (const auto& [store, has_any] : has_records) {
-    const std::uint32_t key = sorted_store_key(store);
-    has_changed |= has_any ? to_commit.try_emplace(key, 0).second : to_commit.erase(key) > 0;
-    if (has_any) ++to_commit[sorted_stores_key()];
-  }
-  return has_changed;
-}
-
-void copy_sorted_stores(const topology_parts& parts, const store_formats& committed, store_formats& to_commit) {
-  for (const auto& [name, store] : parts.stores) {
-    if (committed.contains(sorted_store_key(name))) to_commit[sorted_store_key(name)] = 0;
-  }
-}
-
-void note_changelog_end(std::string_view store, std::int64_t end, store_formats& to_commit) {
-  if (end <= 0) return;
-  to_commit[changelog_end_key(store)] = static_cast<std::uint32_t>(std::min<std::int64_t>(end, UINT32_MAX));
-}
-
-std::int64_t committed_changelog_end(std::string_view store, const store_formats& committed) {
-  const auto found = committed.find(changelog_end_key(store));
-  return found == committed.end() ? 0 : found->second;
-}
-
-void note_lost_changelog(std::string_view store, store_formats& to_commit) {
-  to_commit[lost_changelog_key(store)] = 0;
-}
-
-bool has_lost_changelog(std::string_view store, const store_formats& committed) {
-  return committed.contains(lost_changelog_key(store));
-}
-
-result<void> check_waiting_records(const topology_parts& parts, const store_formats& committed) {
-  if (has_waiting_records(committed) && committed.at(waiting_records_key()) != batch_steps_number(parts)) {
+result<void> check_waiting_records(const topology_parts& parts, const program_facts& committed) {
+  if (committed.batch_steps && committed.batch_steps != id_of_batch_steps(parts)) {
     return fail(errc::invalid_argument,
                 "records wait in a batch of the program's last run, and its batch steps have changed since: run it "
                 "with the former steps and close it, which finishes the batches");
   }
-  const auto sorted = committed.find(sorted_stores_key());
-  const auto has_sorted_records = [&](const auto& each) { return committed.contains(sorted_store_key(each.first)); };
-  if (sorted != committed.end() && std::ranges::count_if(parts.stores, has_sorted_records) < sorted->second) {
+  const auto is_abandoned = [&](const auto& each) {
+    return each.second.has_sorted_records && !std::ranges::contains(parts.stores | std::views::keys, each.first, id_of);
+  };
+  if (std::ranges::any_of(committed.stores, is_abandoned)) {
     return fail(errc::invalid_argument,
                 "records wait for their watermark in a step that the program no longer has: run the former version "
                 "until its input has been idle for a minute");
@@ -407,10 +245,10 @@ result<void> check_waiting_records(const topology_parts& parts, const store_form
 }
 
 result<void> check_formats(const topology_parts& parts, const std::vector<const store_spec*>& stores,
-                           const store_formats& committed, std::string_view application_id) {
+                           const program_facts& committed, std::string_view application_id) {
   for (const store_spec* store : stores) {
     if (!has_format(*store)) continue;
-    const std::string change = describe_store_change(parts, *store, committed);
+    const std::string change = describe_store_change(parts, *store, committed.of(store->name));
     if (change.empty()) continue;
     return fail(
         errc::invalid_argument,

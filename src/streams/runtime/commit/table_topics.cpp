@@ -1,17 +1,11 @@
 #include "streams/runtime/commit/table_topics.hpp"
 
 #include <algorithm>
+#include <ranges>
 #include <set>
-#include <vector>
-
-#include "streams/runtime/commit/store_formats.hpp"
 
 namespace moldau::streams {
 namespace {
-
-std::uint32_t table_topic_key(const std::string& store, std::size_t number) {
-  return operator_key(store + " table topic " + std::to_string(number));
-}
 
 /// Returns false if a stream's topic is among them.
 bool collect_table_topics(const topology_parts& parts, const node_spec& node, std::set<std::string>& seen,
@@ -47,46 +41,39 @@ std::set<std::string> find_table_topics(const topology_parts& parts, const store
 }
 
 std::optional<replaced_topic> compare_topics(const std::string& store, const std::set<std::string>& topics,
-                                             const store_formats& committed, const std::set<std::string>& read_topics) {
-  std::set<std::uint32_t> former;
-  for (std::size_t number = 0; committed.contains(table_topic_key(store, number)); ++number) {
-    former.insert(committed.at(table_topic_key(store, number)));
-  }
+                                             const store_facts& committed, const std::set<std::string>& read_topics) {
+  std::set<name_id> former(std::from_range, committed.table_topics);
   if (former.empty()) return std::nullopt;
   std::string added;
   for (const std::string& topic : topics) {
-    if (former.erase(operator_key(topic)) == 0) added = topic;
+    if (former.erase(id_of(topic)) == 0) added = topic;
   }
   // A join that is only added or removed is a change of steps.
   if (!added.empty() && !former.empty()) return replaced_topic{.store = store, .topic = added};
   if (topics.size() != 1 || read_topics.contains(*topics.begin())) return std::nullopt;
-  if (!former.empty() || committed_changelog_end(store, committed) == 0) return std::nullopt;
+  if (!former.empty() || committed.changelog_end == 0) return std::nullopt;
   return replaced_topic{.store = store, .topic = *topics.begin(), .is_recreated = true};
 }
 
 }  // namespace
 
-void add_table_topics(const topology_parts& parts, const store_spec& store, store_formats& to_commit) {
-  std::size_t number = 0;
-  for (const std::string& topic : find_table_topics(parts, store)) {
-    to_commit[table_topic_key(store.name, number++)] = operator_key(topic);
-  }
+std::vector<name_id> find_table_topic_ids(const topology_parts& parts, const store_spec& store) {
+  return {std::from_range, find_table_topics(parts, store) | std::views::transform(id_of)};
 }
 
-std::optional<replaced_topic> find_replaced_topic(const topology_parts& parts,
-                                                  const std::map<topic_partition, client::committed_offset>& commits) {
+std::optional<replaced_topic> find_replaced_topic(const topology_parts& parts, const group_commits& commits) {
   std::set<std::string> read_topics;
-  std::vector<store_formats> each_commit;
+  std::vector<program_facts> each_commit;
   for (const auto& [partition, commit] : commits) {
     read_topics.insert(partition.topic);
-    const offset_metadata metadata = read_offset_metadata(commit.metadata);
-    if (!metadata.accepts_state_loss) each_commit.push_back(metadata.formats);
+    const task_commit read = read_commit(parts, partition.topic, commit.metadata);
+    if (!read.accepts_state_loss) each_commit.push_back(read.program);
   }
   for (const std::string& node : parts.order) {
     for (const std::string& store : parts.at(node).stores) {
       const std::set<std::string> topics = find_table_topics(parts, parts.stores.at(store));
-      for (const store_formats& committed : each_commit) {
-        if (auto found = compare_topics(store, topics, committed, read_topics)) return found;
+      for (const program_facts& committed : each_commit) {
+        if (auto found = compare_topics(store, topics, committed.of(store), read_topics)) return found;
       }
     }
   }

@@ -1,11 +1,10 @@
 #pragma once
 
-#include <map>
 #include <optional>
 #include <string>
+#include <vector>
 
-#include "moldau/client/admin.hpp"
-#include "streams/runtime/commit/offset_metadata.hpp"
+#include "streams/runtime/commit/task_commit.hpp"
 #include "streams/topology/topology_parts.hpp"
 
 /// Notices that a table's topic has been replaced while its stores still have the old topic's rows.
@@ -14,8 +13,8 @@
 /// Its id wouldn't do, because a mirror or a restored backup has the same rows under another id.
 namespace moldau::streams {
 
-/// Notes the topics of a store whose rows come from tables alone.
-void add_table_topics(const topology_parts& parts, const store_spec& store, store_formats& to_commit);
+/// For `store_facts::table_topics`.
+[[nodiscard]] std::vector<name_id> find_table_topic_ids(const topology_parts& parts, const store_spec& store);
 
 struct replaced_topic {
   std::string store;
@@ -25,7 +24,7 @@ struct replaced_topic {
 };
 
 /// The first such store in the order of the steps. Commits that accept a loss of state don't count.
-[[nodiscard]] std::optional<replaced_topic> find_replaced_topic(
-    const topology_parts& parts, const std::map<topic_partition, client::committed_offset>& commits);
+[[nodiscard]] std::optional<replaced_topic> find_replaced_topic(const topology_parts& parts,
+                                                                const group_commits& commits);
 
 }  // namespace moldau::streams

@@ -4,7 +4,6 @@
 #include <set>
 #include <tuple>
 
-#include "streams/runtime/commit/offset_metadata.hpp"
 #include "streams/runtime/task/written_time.hpp"
 #include "streams/state/replaced_rows.hpp"
 #include "streams/topology/table_loads.hpp"
@@ -15,23 +14,6 @@ namespace {
 
 /// The watermark of a table that is loading.
 constexpr std::int64_t minus_infinity_ms = INT64_MIN;
-
-/// Of the operator times that hold the parts of `waiting_records::last_taken`.
-std::uint32_t taken_time_key() {
-  return operator_key(" taken time");
-}
-
-std::uint32_t taken_offset_key() {
-  return operator_key(" taken offset");
-}
-
-std::uint32_t taken_written_time_key() {
-  return operator_key(" taken written time");
-}
-
-std::uint32_t taken_rank_key() {
-  return operator_key(" taken rank");
-}
 
 /// Of an internal topic: its writers will send no earlier record.
 std::int64_t writers_limit_ms(const task_queue& queue) {
@@ -124,19 +106,12 @@ void ordered_input::forget_loads() {
   }
 }
 
-void input_order::add_input(task_queue& queue, operator_times& committed) {
-  ordered_input& added = inputs_.emplace_back(ordered_input{.queue = &queue});
+void input_order::add_input(task_queue& queue, waiting_records::place taken) {
+  ordered_input& added = inputs_.emplace_back(ordered_input{.queue = &queue, .committed_place = taken});
   queue.order = &added;
   if (watermarks_ != nullptr) queue.progress->initial_end = queue.initial_end();
   added.holds_joins_during_snapshot =
       watermarks_ != nullptr && reads_snapshot_of_stream(with_.plan.parts(), task::source_of(queue.from()));
-  const auto time = committed.extract(taken_time_key());
-  const auto number = committed.extract(taken_offset_key());
-  if (time && number) added.committed_place = {.time_ms = time.mapped().time_ms, .number = number.mapped().time_ms};
-  const auto written_time = committed.extract(taken_written_time_key());
-  const auto rank = committed.extract(taken_rank_key());
-  if (written_time && rank)
-    added.committed_place.written = {.time_ms = written_time.mapped().time_ms, .rank = rank.mapped().time_ms};
   if (watermarks_ != nullptr) find_fed_tables(with_.plan.parts(), added);
   if (added.feeds_table && queue.progress->writers.empty()) added.next_offset = queue.start().offset;
   const node_order& plan = task::source_of(queue.from()).order;
@@ -286,9 +261,13 @@ bool input_order::may_get_new_row(const input_wait& wait, std::int64_t time_ms) 
   return time_ms > now_ms - wait_ms && time_ms < now_ms + wait_ms;
 }
 
-bool input_order::may_go(const ordered_input& input, std::int64_t time_ms, offset record) const {
+bool input_order::may_go(const ordered_input& input, std::int64_t time_ms, offset record,
+                         std::int64_t written_ms) const {
   return std::ranges::all_of(input.waits, [&](const input_wait& each) {
-    return watermark_of(each, record) >= time_ms && !may_get_new_row(each, time_ms);
+    // A record with `timestamp_of` also gets the rows that were written before it. No load brings those of a stream.
+    const bool awaits_written_rows = each.looks_ahead && each.awaited->holds_joins_during_snapshot;
+    const std::int64_t awaited_ms = awaits_written_rows ? std::max(time_ms, written_ms) : time_ms;
+    return watermark_of(each, record) >= awaited_ms && !may_get_new_row(each, awaited_ms);
   });
 }
 
@@ -309,8 +288,10 @@ bool input_order::must_wait(task_queue& queue) {
     return !input.sorted->is_empty() && (input.keeps_written_order ? first_ms < limit_ms : first_ms <= limit_ms);
   }
   // A busy input would never reach a timestamp from the future.
-  const std::int64_t time_ms = std::min(queue.head_time_ms(task_), progress.waiting_since_ms.value_or(INT64_MAX));
-  if (may_go(input, time_ms, record)) return false;
+  const std::int64_t limit_ms = progress.waiting_since_ms.value_or(INT64_MAX);
+  const std::int64_t written_ms = written_order_of(*queue.head(), queue.partition().partition).time_ms;
+  if (may_go(input, std::min(queue.head_time_ms(task_), limit_ms), record, std::min(written_ms, limit_ms)))
+    return false;
   if (!progress.waiting_since_ms) progress.waiting_since_ms = with_.home.wall_ms();
   return true;
 }
@@ -341,13 +322,15 @@ task_queue* input_order::find_due() {
     input.erasable.clear();
     if (input.sorted->is_empty()) continue;
     const std::int64_t time_ms = input.sorted->first_ms();
-    if (time_ms <= writers_limit_ms(*input.queue) && may_go(input, time_ms, no_offset) &&
+    std::optional<std::int64_t>& since_ms = input.queue->progress->waiting_since_ms;
+    const std::int64_t written_ms = std::min(input.sorted->first().written.time_ms, since_ms.value_or(INT64_MAX));
+    if (time_ms <= writers_limit_ms(*input.queue) && may_go(input, time_ms, no_offset, written_ms) &&
         !(input.keeps_written_order && awaits_equal_times(input))) {
       const auto order_of = [](const ordered_input& each) {
         return std::pair(each.sorted->first_ms(), each.sorted->first().written);
       };
       if (earliest == nullptr || order_of(input) < order_of(*earliest)) earliest = &input;
-    } else if (std::optional<std::int64_t>& since_ms = input.queue->progress->waiting_since_ms; !since_ms) {
+    } else if (!since_ms) {
       since_ms = with_.home.wall_ms();
     }
   }
@@ -369,15 +352,10 @@ waiting_records::taken_record input_order::take_due(task_queue& queue) {
   return taken;
 }
 
-void input_order::add_times(const task_queue& queue, operator_times& to_commit) const {
+waiting_records::place input_order::last_taken(const task_queue& queue) const {
   const ordered_input& input = *queue.order;
-  if (input.sorted == nullptr || with_.is_exactly_once()) return;
-  const waiting_records::place taken = std::max(input.sorted->last_taken(), input.committed_place);
-  to_commit[taken_time_key()].time_ms = taken.time_ms;
-  to_commit[taken_offset_key()].time_ms = taken.number;
-  if (!input.keeps_written_order) return;
-  to_commit[taken_written_time_key()].time_ms = taken.written.time_ms;
-  to_commit[taken_rank_key()].time_ms = taken.written.rank;
+  if (input.sorted == nullptr || with_.is_exactly_once()) return {};
+  return std::max(input.sorted->last_taken(), input.committed_place);
 }
 
 void input_order::mark_committed() {

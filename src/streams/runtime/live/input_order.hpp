@@ -89,8 +89,8 @@ class input_order {
   /// The arguments must outlive all calls. `marks` is null without watermarks.
   input_order(const thread_services& with, task& of, watermarks* marks) : with_(with), task_(of), watermarks_(marks) {}
 
-  /// Takes its own entries out of the times of the partition's commit.
-  void add_input(task_queue& queue, operator_times& committed);
+  /// `taken` is that of the partition's commit.
+  void add_input(task_queue& queue, waiting_records::place taken);
   /// The stores must be restored.
   void start();
 
@@ -111,8 +111,8 @@ class input_order {
   [[nodiscard]] task_queue* find_due();
   [[nodiscard]] waiting_records::taken_record take_due(task_queue& queue);
 
-  /// Adds the entries for the partition's commit.
-  void add_times(const task_queue& queue, operator_times& to_commit) const;
+  /// For `input_facts::taken`.
+  [[nodiscard]] waiting_records::place last_taken(const task_queue& queue) const;
   void mark_committed();
 
  private:
@@ -127,7 +127,9 @@ class input_order {
   [[nodiscard]] std::int64_t next_time_ms(const ordered_input& input) const;
   /// Records up to this time may go. `record` is the offset of the one that waits; `no_offset` if it is in a store.
   [[nodiscard]] std::int64_t watermark_of(const input_wait& wait, offset record) const;
-  [[nodiscard]] bool may_go(const ordered_input& input, std::int64_t time_ms, offset record) const;
+  /// `written_ms` is the Kafka timestamp of the record's origin, as far as it is known.
+  [[nodiscard]] bool may_go(const ordered_input& input, std::int64_t time_ms, offset record,
+                            std::int64_t written_ms = INT64_MIN) const;
 
   const thread_services& with_;
   task& task_;

@@ -13,6 +13,7 @@
 #include "streams/state/big_endian.hpp"
 #include "streams/state/saturated.hpp"
 #include "streams/state/timed_store.hpp"
+#include "streams/topology/text_key_serde.hpp"
 
 namespace moldau::streams {
 namespace {
@@ -41,9 +42,10 @@ bool has_stores_on_disk(const thread_services& with, task_id task) {
   return std::ranges::any_of(with.plan.stores_of(task), [](const store_spec* store) { return !store->in_memory; });
 }
 
-/// Of the operator time that holds a partition's time, where the watermark limits the one that restores use.
-std::uint32_t partition_time_key() {
-  return operator_key(" partition time");
+/// Null unless the keys may be integers.
+const text_key_serde* find_text_keys(const topology_parts& parts, const task::input& from) {
+  const source_spec& source = task::source_of(from).source;
+  return source.topics.empty() ? nullptr : find_text_keys(parts, source.topics.front(), source.key);
 }
 
 }  // namespace
@@ -51,9 +53,9 @@ std::uint32_t partition_time_key() {
 result<std::unique_ptr<live_task>> live_task::open(task_id id, thread_services& with, sender& output,
                                                    std::int64_t committed_time_ms) {
   std::unique_ptr<live_task> out(new live_task(with, output, committed_time_ms));
-  out->formats_ = formats_of(with.plan.parts(), with.plan.stores_of(id));
-  add_store_placements(with, id, out->formats_);
-  add_written_topics(with.plan, id, out->formats_);
+  out->facts_ = facts_of(with.plan.parts(), with.plan.stores_of(id));
+  add_store_placements(with, id, out->facts_);
+  out->facts_.written_topics = find_written_topics(with.plan, id);
   if (has_stores_on_disk(with, id)) {
     MOLDAU_TRY_ASSIGN(out->storage_, with.storage.open(id, with.caches, [self = out.get()](const error& why) {
       self->fail_storage(why);
@@ -115,22 +117,24 @@ store_parts live_task::parts_of(task_id task, const store_spec& store) {
 
 void live_task::add_input(const topic_partition& partition, const client::committed_offset& start, offset end) {
   const std::string topic = with_.plan.input_of(partition.topic).value().topic;
-  queues_.try_emplace(partition, *core_->find_input(topic), partition, start, end);
-  if (!with_.is_exactly_once()) core_->find_input(topic)->replay_end = end;
-  if (watermarks_) queues_.at(partition).progress = &watermarks_->add_input(topic);
-  offset_metadata times = read_offset_metadata(start.metadata);
-  if (order_) order_->add_input(queues_.at(partition), times.operators);
-  const auto unlimited_time = times.operators.extract(partition_time_key());
-  queues_.at(partition).placement.emplace(with_, *core_, *core_->find_input(topic), times.formats, formats_);
-  const key_check& keys =
-      queues_.at(partition).keys.emplace(with_.plan.parts(), *core_, *core_->find_input(topic), has_sibling_tasks(),
-                                         with_.held->keys(), with_.plan.application_id);
-  if (const auto split = keys.find_refusal(times.formats)) core_->fail({errc::invalid_record, split->message});
-  core_->set_partition_time(topic, unlimited_time ? unlimited_time.mapped().time_ms : times.partition_time_ms);
-  if (has_waiting_records(times.formats)) static_cast<void>(note_waiting_records(with_.plan.parts(), true, formats_));
-  copy_sorted_stores(with_.plan.parts(), times.formats, formats_);
-  core_->add_committed_times(times.operators);
-  advance_committed_times(times);
+  const topology_parts& parts = with_.plan.parts();
+  task::input& from = *core_->find_input(topic);
+  task_queue& queue = queues_.try_emplace(partition, from, partition, start, end).first->second;
+  if (!with_.is_exactly_once()) from.replay_end = end;
+  if (watermarks_) queue.progress = &watermarks_->add_input(topic);
+  const task_commit commit = read_commit(parts, partition.topic, start.metadata);
+  if (order_) order_->add_input(queue, commit.input.taken);
+  queue.placement.emplace(with_, *core_, from, key_placement{commit.input.key_placement});
+  queue.keys.emplace(parts, *core_, from, has_sibling_tasks(), with_.held->keys(), with_.plan.application_id);
+  if (const auto split = queue.keys->find_refusal(commit.input)) core_->fail({errc::invalid_record, split->message});
+  core_->set_partition_time(topic, std::max(commit.input.time_ms, commit.restore_time_ms));
+  // The end of a wait must count as a change.
+  if (commit.program.batch_steps) facts_.batch_steps = commit.program.batch_steps;
+  for (const auto& [id, store] : commit.program.stores) {
+    if (store.has_sorted_records) facts_.stores[id].has_sorted_records = true;
+  }
+  core_->add_committed_times(commit.times);
+  follow_commit(partition.topic, commit);
 }
 
 void live_task::note_reset(bool is_rewound) {
@@ -139,13 +143,15 @@ void live_task::note_reset(bool is_rewound) {
   for (const auto& [partition, queue] : queues_) queue.progress->valid_from = queue.initial_end();
 }
 
-void live_task::advance_committed_times(const offset_metadata& committed) {
-  committed_time_ms_ = std::max(committed_time_ms_, committed.partition_time_ms);
-  core_->release_joined_windows(committed.operators);
+void live_task::follow_commit(std::string_view topic, const task_commit& committed) {
+  if (committed.input.has_integer_keys) {
+    const task::input& from = *core_->find_input(with_.plan.input_of(topic).value().topic);
+    if (const text_key_serde* keys = find_text_keys(with_.plan.parts(), from)) keys->set_integers(true);
+  }
+  committed_time_ms_ = std::max(committed_time_ms_, committed.restore_time_ms);
+  core_->release_joined_windows(committed.times);
   for (auto& [name, log] : logs_) {
-    if (const auto found = committed.operators.find(operator_key(name)); found != committed.operators.end()) {
-      log.open_from_ms = std::max(log.open_from_ms, found->second.open_from_ms);
-    }
+    log.open_from_ms = std::max(log.open_from_ms, committed.times.of(name).open_from_ms);
     log.restore_time_max_ms = committed_time_ms_;
     const auto* const windows = dynamic_cast<const timed_store*>(core_->find_store(name));
     if (windows == nullptr || log.open_from_ms == operator_time::none_ms) continue;
@@ -350,7 +356,7 @@ bool live_task::check_key(task_queue& of) {
     return true;
   }
   refusal_ = error{errc::invalid_record, split->message};
-  of.keys->add_refusal(*split, formats_);
+  of.refusal = split;
   commit_all_partitions();
   core_->request_commit();
   return false;
@@ -377,11 +383,11 @@ void live_task::follow_watermarks() {
 }
 
 void live_task::close_next_windows() {
-  const operator_times before = core_->times_of_operators();
+  const task_times before = core_->times();
   const bool was_paused = core_->has_due_results();
   core_->announce_watermark();
   // The closed windows must be committed with their results.
-  if (was_paused || core_->times_of_operators() != before) commit_all_partitions();
+  if (was_paused || core_->times() != before) commit_all_partitions();
 }
 
 void live_task::commit_all_partitions() {
@@ -545,59 +551,62 @@ void live_task::before_commit() {
   if (core_->has_due_results()) commit_all_partitions();
   // The caches may not be empty again before the next commit.
   if (had_cached_results || (watermarks_ && watermarks_->has_unsent_gap())) send_watermarks();
-  if (note_waiting_records(with_.plan.parts(), core_->holds_records(), formats_)) commit_all_partitions();
-  if (watermarks_) note_sorted_records();
-  const operator_times& times = core_->times_of_operators();
-  // Twice as many always fit.
-  constexpr std::size_t few_operators = 100;
+  note_waiting_records();
+  const auto& times = core_->times().operators;
+  // These always fit.
+  constexpr std::size_t few_operators = 20;
   if (times.size() <= few_operators) return;
   for (const auto& [partition, queue] : queues_) {
-    const std::size_t omitted = encode_metadata(queue).omitted_operators;
+    const std::size_t omitted = encode_commit(queue).omitted_operators;
     if (omitted == 0) continue;
     return core_->fail(
         {errc::invalid_argument,
          fmt::format("it has {} windows, joins, suppressions and versioned tables, and the times of {} don't fit in "
                      "the {} bytes of a commit, so a restart would reopen closed windows: split the sub-topology with "
                      "repartition()",
-                     times.size(), omitted, offset_metadata_max_bytes)});
+                     times.size(), omitted, commit_max_bytes)});
   }
 }
 
-void live_task::note_sorted_records() {
-  std::map<std::string_view, bool> has_records;
+void live_task::note_waiting_records() {
+  std::optional<name_id> batch_steps;
+  if (core_->holds_records() && !with_.plan.parts().batch_stores.empty())
+    batch_steps = id_of_batch_steps(with_.plan.parts());
+  bool has_changed = std::exchange(facts_.batch_steps, batch_steps) != batch_steps;
   for (const auto& [name, log] : logs_) {
     const auto* const sorted = dynamic_cast<const waiting_records*>(core_->find_store(name));
-    if (sorted != nullptr) has_records[name] = !sorted->is_empty();
+    if (sorted == nullptr) continue;
+    has_changed |= std::exchange(facts_.add(name).has_sorted_records, !sorted->is_empty()) == sorted->is_empty();
   }
-  if (note_sorted_stores(has_records, formats_)) commit_all_partitions();
+  if (has_changed) commit_all_partitions();
 }
 
-encoded_offset_metadata live_task::encode_metadata(const task_queue& queue) const {
-  store_formats formats = formats_;
+encoded_commit live_task::encode_commit(const task_queue& queue) const {
+  const std::int64_t time_ms = queue.from().time_ms;
+  const text_key_serde* const keys = find_text_keys(with_.plan.parts(), queue.from());
+  task_commit out{.restore_time_ms = std::min(time_ms, core_->store_limit_ms()),
+                  .input = {.key_placement = queue.placement->placement().bits,
+                            .has_integer_keys = keys != nullptr && keys->has_integers()},
+                  .times = core_->times(),
+                  .program = facts_};
+  if (out.restore_time_ms < time_ms) out.input.time_ms = time_ms;
+  if (order_) out.input.taken = order_->last_taken(queue);
+  if (queue.refusal) {
+    out.input.split_store = id_of(queue.refusal->store);
+    out.input.is_split_misplaced = queue.refusal->is_misplaced;
+  }
   for (const auto& [name, log] : logs_) {
     // Between two writes of transactions, the position lies behind a marker, which a copy of the topic may lack.
     const std::int64_t markers = with_.is_exactly_once() && !log.has_sent ? 1 : 0;
-    if (!log.is_input) note_changelog_end(name, log.checkpoint.position - markers, formats);
+    if (!log.is_input)
+      out.program.add(name).changelog_end = std::max<std::int64_t>(log.checkpoint.position - markers, 0);
   }
-  const std::int64_t time_ms = queue.from().time_ms;
-  const std::int64_t limit_ms = core_->store_limit_ms();
-  operator_times times = core_->times_of_operators();
-  if (order_) order_->add_times(queue, times);
-  if (time_ms <= limit_ms) return write_offset_metadata(time_ms, times, formats);
-  // A restore expires rows by the committed time.
-  times[partition_time_key()].time_ms = time_ms;
-  return write_offset_metadata(limit_ms, times, formats);
-}
-
-std::string live_task::metadata_of(const task_queue& queue) const {
-  encoded_offset_metadata out = encode_metadata(queue);
-  MOLDAU_ASSERT(out.omitted_operators == 0);
-  return std::move(out.text);
+  return write_commit(out);
 }
 
 void live_task::add_positions(std::map<topic_partition, client::committed_offset>& to, bool even_unchanged) const {
   // A topic that is read by pattern may be deleted with its offsets, so the others must carry the operators' times too.
-  if (!with_.plan.patterns.empty() && !core_->times_of_operators().empty()) {
+  if (!with_.plan.patterns.empty() && core_->times() != task_times()) {
     even_unchanged |= std::ranges::any_of(queues_, [&](const auto& each) {
       return each.second.position().has_value() && !with_.plan.inputs.contains(each.first.topic);
     });
@@ -605,7 +614,9 @@ void live_task::add_positions(std::map<topic_partition, client::committed_offset
   for (const auto& [partition, queue] : queues_) {
     if (!queue.position() && !even_unchanged) continue;
     client::committed_offset& position = to[partition] = queue.position().value_or(queue.committed());
-    position.metadata = metadata_of(queue);
+    encoded_commit encoded = encode_commit(queue);
+    MOLDAU_ASSERT(encoded.omitted_operators == 0);
+    position.metadata = std::move(encoded.text);
   }
 }
 

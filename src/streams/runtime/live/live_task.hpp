@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "moldau/client/consumer.hpp"
-#include "streams/runtime/commit/offset_metadata.hpp"
+#include "streams/runtime/commit/task_commit.hpp"
 #include "streams/runtime/live/input_order.hpp"
 #include "streams/runtime/live/sender.hpp"
 #include "streams/runtime/live/task_queue.hpp"
@@ -82,8 +82,8 @@ class live_task final : task_surroundings {
   [[nodiscard]] bool is_restored() const;
   /// Applies the records below the store's `restore_end`.
   void restore(const std::string& store, const client::record_batch& batch);
-  /// Takes the times of a partition's commit, by which restoring expires rows.
-  void advance_committed_times(const offset_metadata& committed);
+  /// Takes the times by which restoring expires rows, and the type of the keys, from a commit of this topic.
+  void follow_commit(std::string_view topic, const task_commit& committed);
   /// For a standby that has caught up: its files are merged like those of a running task from now on.
   void end_bulk_restore();
   /// Writes the stores to disk with their checkpoints: in the middle of a restore, or at a commit.
@@ -180,13 +180,12 @@ class live_task final : task_surroundings {
   void close_next_windows();
   void send_watermarks();
   void commit_all_partitions();
-  void note_sorted_records();
+  void note_waiting_records();
   [[nodiscard]] bool has_records() const;
   /// With watermarks: whether the task has processed all its input, but for records that wait.
   [[nodiscard]] bool has_no_due_record() const;
   [[nodiscard]] bool has_due_results() const { return core_->has_new_watermarks() || core_->has_due_results(); }
-  [[nodiscard]] encoded_offset_metadata encode_metadata(const task_queue& queue) const;
-  [[nodiscard]] std::string metadata_of(const task_queue& queue) const;
+  [[nodiscard]] encoded_commit encode_commit(const task_queue& queue) const;
   [[nodiscard]] std::map<std::string, store_checkpoint> checkpoints_on_disk() const;
   void fail_storage(const error& why);
   void check_processor_keys();
@@ -207,7 +206,7 @@ class live_task final : task_surroundings {
   std::map<std::string, row_map*> rows_;
   std::map<std::string, logged_store> logs_;
   std::map<topic_partition, task_queue> queues_;
-  store_formats formats_;
+  program_facts facts_;
   std::optional<watermarks> watermarks_;
   std::optional<input_order> order_;
   /// The task takes no more records, and fails with this once it has been committed.

@@ -94,6 +94,8 @@ class task_queue {
   /// Set by the task that adds the queue.
   std::optional<partition_check> placement = {};
   std::optional<key_check> keys = {};
+  /// For the commit, once `keys` has refused a record.
+  std::optional<split_key> refusal = {};
   /// Null without watermarks.
   input_progress* progress = nullptr;
   /// Null if the program has neither watermarks nor a table with `load_first`.

@@ -6,7 +6,6 @@
 #include <charconv>
 #include <utility>
 
-#include "streams/runtime/commit/store_formats.hpp"
 #include "streams/state/replaced_rows.hpp"
 
 namespace moldau::streams {
@@ -102,13 +101,13 @@ rt::task<result<changelog_map>> inspect_changelogs(client::admin& admin, client:
 }
 
 result<void> check_changelog_ends(const application_plan& plan, task_id task, const changelog_map& changelogs,
-                                  const store_formats& committed) {
+                                  const program_facts& committed) {
   for (const store_spec* store : plan.stores_of(task)) {
     const std::string topic = plan.changelog_of(*store);
     if (topic.empty() || !store->source_topic.empty() || holds_replaced_rows(*store)) continue;
     const std::int64_t end = changelogs.at({topic, partition_id(task.partition)}).end;
-    const std::int64_t needed = committed_changelog_end(store->name, committed);
-    if (end >= needed && !has_lost_changelog(store->name, committed)) continue;
+    const std::int64_t needed = committed.of(store->name).changelog_end;
+    if (end >= needed && !committed.of(store->name).has_lost_changelog) continue;
     const std::string finding =
         end >= needed ? "was deleted or truncated during an earlier run"
                       : fmt::format("ends at offset {}, but had reached {} at the last commit", end, needed);
@@ -122,13 +121,13 @@ result<void> check_changelog_ends(const application_plan& plan, task_id task, co
 }
 
 void warn_of_lost_starts(const thread_services& with, live_task& task, const changelog_map& changelogs,
-                         const store_formats& committed) {
+                         const program_facts& committed) {
   for (const auto& [name, store] : task.logged_stores()) {
     const std::int64_t begin = changelogs.at(store.changelog).begin;
     if (store.checkpoint.position > 0 || begin == 0 || store.is_input) continue;
     if (holds_replaced_rows(with.plan.parts().stores.at(name))) continue;
     // Retention deletes the windows that have expired, but the latest ones were still needed.
-    const std::int64_t end = committed_changelog_end(name, committed);
+    const std::int64_t end = committed.of(name).changelog_end;
     if (store.expires && (end == 0 || begin < end)) continue;
     with.warn(
         "store {} may lack rows, because {}-{} has lost its records before offset {}. If the input still has them, "

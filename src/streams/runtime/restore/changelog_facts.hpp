@@ -47,11 +47,11 @@ void add_changelogs(const application_plan& plan, task_id task, std::set<topic_p
 
 /// Errors: `errc::offset_out_of_range` if a changelog of the task ends before the rows that a commit has covered.
 [[nodiscard]] result<void> check_changelog_ends(const application_plan& plan, task_id task,
-                                                const changelog_map& changelogs, const store_formats& committed);
+                                                const changelog_map& changelogs, const program_facts& committed);
 
 /// Before `plan_restore`: warns of stores that are rebuilt from a changelog whose first rows have been deleted.
 void warn_of_lost_starts(const thread_services& with, live_task& task, const changelog_map& changelogs,
-                         const store_formats& committed);
+                         const program_facts& committed);
 
 /// Sets where each store's restore begins and ends. A table that is restored from its own topic ends at its offset in
 /// `committed`. Local state older than `age_max_ms` is stale, unless that is -1.

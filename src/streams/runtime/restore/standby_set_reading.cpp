@@ -5,7 +5,7 @@
 #include <set>
 #include <utility>
 
-#include "streams/runtime/commit/offset_metadata.hpp"
+#include "streams/runtime/commit/task_commit.hpp"
 #include "streams/runtime/restore/standby_set.hpp"
 
 /// From the changelogs to the standbys' stores.
@@ -54,13 +54,13 @@ void standby_set::apply_commits(standby& entry, const committed_map& committed) 
   for (const topic_partition& partition : entry.assigned.inputs) {
     const auto commit = committed.find(partition);
     if (commit == committed.end()) continue;
-    const offset_metadata times = read_offset_metadata(commit->second.metadata);
-    entry.task->advance_committed_times(times);
+    const task_commit read = read_commit(with_.plan.parts(), partition.topic, commit->second.metadata);
+    entry.task->follow_commit(partition.topic, read);
     for (auto& [name, store] : entry.task->logged_stores()) {
       if (!store.is_input || store.changelog != partition) continue;
       store.restore_end = std::max(store.restore_end, commit->second.offset.value());
       // The timestamp extractor sees the partition's time, as in a restore.
-      entry.task->core().set_partition_time(with_.plan.inputs.at(partition.topic).topic, times.partition_time_ms);
+      entry.task->core().set_partition_time(with_.plan.inputs.at(partition.topic).topic, read.restore_time_ms);
     }
   }
 }

@@ -154,18 +154,9 @@ split_key key_check::describe_split(const key_user& user, bool is_misplaced) con
               user.is_aggregate ? fmt::format(", and run `moldau streams reset {} --execute`", application_id_) : "")};
 }
 
-std::uint32_t key_check::refusal_key(const std::string& store) const {
-  return operator_key(fmt::format("{} split keys of {}", store, from_.topic));
-}
-
-void key_check::add_refusal(const split_key& split, store_formats& to_commit) const {
-  to_commit[refusal_key(split.store)] = split.is_misplaced ? 1 : 0;
-}
-
-std::optional<split_key> key_check::find_refusal(const store_formats& committed) const {
+std::optional<split_key> key_check::find_refusal(const input_facts& committed) const {
   for (const key_user& user : users_) {
-    const auto found = committed.find(refusal_key(user.name));
-    if (found != committed.end()) return describe_split(user, found->second != 0);
+    if (committed.split_store == id_of(user.name)) return describe_split(user, committed.is_split_misplaced);
   }
   return std::nullopt;
 }

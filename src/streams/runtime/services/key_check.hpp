@@ -11,7 +11,7 @@
 #include <unordered_set>
 #include <vector>
 
-#include "streams/runtime/commit/offset_metadata.hpp"
+#include "streams/runtime/commit/task_commit.hpp"
 #include "streams/runtime/task/task.hpp"
 
 /// Stores hold equal keys in one form. That doesn't help if a producer's other bytes have put the key into another
@@ -63,8 +63,7 @@ class key_check {
     return users_.empty() || !record.key ? std::nullopt : check(record);
   }
   /// The next run doesn't read the key's first record again, so a commit has to keep the refusal.
-  void add_refusal(const split_key& split, store_formats& to_commit) const;
-  [[nodiscard]] std::optional<split_key> find_refusal(const store_formats& committed) const;
+  [[nodiscard]] std::optional<split_key> find_refusal(const input_facts& committed) const;
 
  private:
   /// A store that holds rows by the input's keys, or a join of streams.
@@ -79,7 +78,6 @@ class key_check {
 
   void find_users(const node_spec& source);
   [[nodiscard]] std::optional<split_key> check(const record_view& record);
-  [[nodiscard]] std::uint32_t refusal_key(const std::string& store) const;
   [[nodiscard]] std::string describe_moved_key(const key_user& user) const;
   [[nodiscard]] split_key describe_split(const key_user& user, bool is_misplaced) const;
 

@@ -173,7 +173,7 @@ std::shared_ptr<punctuation> task::ordered_node::schedule(std::chrono::milliseco
                                                           std::function<void(std::int64_t now_ms)> what) {
   watermark_.keeps_times = false;
   if (clock != time_kind::stream) return processor_node::schedule(every, clock, std::move(what));
-  time_ms_ = &task_.time_named(spec_.name + " timers").time_ms;
+  time_ms_ = &task_.time_named(spec_.name).timers_ms;
   *time_ms_ = std::max(*time_ms_, uncommitted_time_ms_);
   auto added = std::make_shared<timer>();
   added->every_ms = std::max<std::int64_t>(every.count(), 1);

@@ -5,7 +5,6 @@
 #include <algorithm>
 
 #include "core/base/assert.hpp"
-#include "streams/runtime/commit/offset_metadata.hpp"
 #include "streams/runtime/task/failures.hpp"
 #include "streams/runtime/task/ordered_node.hpp"
 #include "streams/runtime/task/task_node.hpp"
@@ -25,21 +24,6 @@ constexpr const char* inherited_record_advice =
     "\nThis record has already passed the steps before its internal topic. If an earlier version of the program wrote "
     "it, let the failing step accept the old form too, or run that version until its input has been idle for a "
     "minute";
-
-/// No store's name has a space.
-std::string forwarded_clock_name(const node_spec& processor) {
-  return processor.name + " forwarded";
-}
-
-/// Its time is `result_bursts::due_from_ms`.
-std::uint32_t due_results_key() {
-  return operator_key(" due results");
-}
-
-std::int64_t due_from_ms_in(const operator_times& committed) {
-  const auto found = committed.find(due_results_key());
-  return found == committed.end() ? INT64_MAX : found->second.time_ms;
-}
 
 /// Whether joins report the later rows of this store, which has no earlier ones.
 bool is_joined_without_versions(const topology_parts& parts, const store_spec& store) {
@@ -127,10 +111,10 @@ void task::start() {
   watch_joined_tables();
   for (const auto& node : nodes_) {
     if (!parts_.watermark_idle_ms || !node->spec().is_user_processor) continue;
-    watermarks_.of(node->spec().name).forwarded_ms = time_named(forwarded_clock_name(node->spec())).time_ms;
+    watermarks_.of(node->spec().name).forwarded_ms = time_named(node->spec().name).forwarded_ms;
   }
   release_joined_windows(committed_times_);
-  bursts_.hold(due_from_ms_in(committed_times_));
+  bursts_.hold(committed_times_.due_from_ms.value_or(INT64_MAX));
   for (const auto& node : nodes_) node->start_once();
   watermarks_.update_stores();
   end_step();
@@ -144,9 +128,8 @@ void task::watch_joined_tables() {
   first_start_ms_ = around_.wall_clock_ms();
   if (!parts_.watermark_idle_ms) return;
   if (!parts_.globals.empty()) {
-    std::int64_t& committed_ms = time_named(" first start").time_ms;
-    if (committed_ms < 0) committed_ms = first_start_ms_;
-    first_start_ms_ = committed_ms;
+    if (committed_times_.first_start_ms >= 0) first_start_ms_ = committed_times_.first_start_ms;
+    times_.first_start_ms = first_start_ms_;
   }
   for (const global_store_spec& global : parts_.globals) {
     // Only the task that fills a global table has its store.
@@ -171,23 +154,21 @@ void task::keep_replaced_rows(const std::string& name, std::unique_ptr<state_sto
   const std::string replaced = replaced_rows_name(name);
   auto* const windows = dynamic_cast<window_store*>(find_store(replaced));
   if (windows == nullptr || !holds_replaced_rows(parts_.stores.at(replaced))) return;
-  std::int64_t complete_from_ms = INT64_MAX;
-  if (parts_.stores_with_all_versions.contains(name)) {
-    // An earlier version of the program may have replaced rows without keeping them.
-    std::int64_t& committed_ms = time_named(replaced + " complete").time_ms;
-    if (committed_ms < 0) committed_ms = std::max<std::int64_t>(stream_time_ms_, 0);
-    complete_from_ms = committed_ms;
-  }
+  operator_time& committed = time_named(replaced);
+  const bool has_all_versions = parts_.stores_with_all_versions.contains(name);
+  // An earlier version of the program may have replaced rows without keeping them.
+  if (has_all_versions && committed.complete_from_ms < 0)
+    committed.complete_from_ms = std::max<std::int64_t>(stream_time_ms_, 0);
   auto table = std::make_unique<leading_table>(
       std::move(store), *windows,
-      leading_table::times{.last_replaced_ms = time_named(replaced).time_ms,
-                           .complete_from_ms = complete_from_ms,
+      leading_table::times{.last_replaced_ms = committed.time_ms,
+                           .complete_from_ms = has_all_versions ? committed.complete_from_ms : INT64_MAX,
                            .watermark_ms = watermarks_.limit_of_store(name),
                            .wall_clock_ms = [this] { return around_.wall_clock_ms(); }});
   if (limits_later_rows(parts_, name)) {
-    leading_table::history history{.snapshot_until_ms = time_named(replaced + " snapshot").time_ms,
-                                   .gap_until_ms = time_named(replaced + " gap").time_ms,
-                                   .gap_seen_ms = time_named(replaced + " gap seen").time_ms,
+    leading_table::history history{.snapshot_until_ms = committed.snapshot_until_ms,
+                                   .gap_until_ms = committed.gap_until_ms,
+                                   .gap_seen_ms = committed.gap_seen_ms,
                                    .highest_ms = stream_time_ms_,
                                    .report = reporter_of(name, late_kind::later_row)};
     if (is_joined_by_written_time(parts_, name))
@@ -207,18 +188,16 @@ void task::run_deferred() {
 }
 
 operator_time& task::time_named(std::string_view name) {
-  const std::uint32_t key = operator_key(name);
-  return operator_times_.try_emplace(key, committed_times_[key]).first->second;
+  return times_.operators.try_emplace(id_of(name), committed_times_.of(name)).first->second;
 }
 
-void task::release_joined_windows(const operator_times& committed) {
+void task::release_joined_windows(const task_times& committed) {
   for (const auto& [name, holders] : parts_.window_holders) {
     auto* const store = dynamic_cast<timed_store*>(find_store(name));
     if (store == nullptr || holders.empty()) continue;
-    std::int64_t awaited_ms = due_from_ms_in(committed);
+    std::int64_t awaited_ms = committed.due_from_ms.value_or(INT64_MAX);
     for (const window_holder& holder : holders) {
-      const auto found = committed.find(operator_key(holder.clock));
-      const operator_time time = found == committed.end() ? operator_time() : found->second;
+      const operator_time time = committed.of(holder.clock);
       awaited_ms =
           std::min(awaited_ms, holder.lag_ms ? add_saturated(time.time_ms, -*holder.lag_ms) : time.open_from_ms);
     }
@@ -464,12 +443,10 @@ bool task::has_cached_results() const {
 }
 
 void task::note_due_results() {
-  operator_times_.erase(due_results_key());
-  if (has_due_results()) operator_times_[due_results_key()].time_ms = due_from_ms();
+  times_.due_from_ms = has_due_results() ? std::optional(due_from_ms()) : std::nullopt;
   for (const auto& [store, seen_ms] : seen_times_ms_) {
-    const std::uint32_t key = operator_key(seen_clock_name(store));
-    operator_times_.erase(key);
-    if (has_due_results() && seen_ms > time_named(store).time_ms) operator_times_[key].time_ms = seen_ms;
+    operator_time& time = time_named(store);
+    time.seen_ms = has_due_results() && seen_ms > time.time_ms ? seen_ms : -1;
   }
 }
 
@@ -477,10 +454,10 @@ void task::before_commit() {
   for (const auto& node : nodes_) node->flush_cache();
   for (const auto& node : nodes_) {
     if (!parts_.watermark_idle_ms || !node->spec().is_user_processor) continue;
-    time_named(forwarded_clock_name(node->spec())).time_ms = watermarks_.of(node->spec().name).forwarded_ms;
+    time_named(node->spec().name).forwarded_ms = watermarks_.of(node->spec().name).forwarded_ms;
   }
   note_due_results();
-  release_joined_windows(operator_times_);
+  release_joined_windows(times_);
   // No join follows a record cache.
   MOLDAU_ASSERT(deferred_.empty() || failure_);
   for (const auto& [name, store] : stores_) {
@@ -501,14 +478,6 @@ std::int64_t task::partition_time_ms(std::string_view topic) const {
 void task::set_partition_time(std::string_view topic, std::int64_t time_ms) {
   if (input* const of = find_input(topic)) of->time_ms = time_ms;
   stream_time_ms_ = std::max(stream_time_ms_, time_ms);
-}
-
-void task::add_committed_times(const operator_times& committed) {
-  for (const auto& [key, time] : committed) {
-    operator_time& highest = committed_times_[key];
-    highest.time_ms = std::max(highest.time_ms, time.time_ms);
-    highest.open_from_ms = std::max(highest.open_from_ms, time.open_from_ms);
-  }
 }
 
 void task::fail(error why) {

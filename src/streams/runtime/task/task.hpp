@@ -18,6 +18,7 @@
 #include "moldau/core/topic_partition.hpp"
 #include "moldau/streams/errors.hpp"
 #include "streams/operators/operator_time.hpp"
+#include "streams/runtime/commit/task_commit.hpp"
 #include "streams/runtime/task/burst_timer.hpp"
 #include "streams/runtime/time/operator_watermarks.hpp"
 #include "streams/state/storage.hpp"
@@ -194,7 +195,7 @@ class task {
   [[nodiscard]] bool has_released_records() const { return has_released_records_; }
   [[nodiscard]] bool has_cached_results() const;
   /// Lets the stores that joins read expire the windows that no operator awaits by these committed times.
-  void release_joined_windows(const operator_times& committed);
+  void release_joined_windows(const task_times& committed);
   /// The highest timestamp that each topic has got since the last call, or -1. By the topology's names.
   [[nodiscard]] std::map<std::string, std::int64_t> take_written_times_ms();
   /// Empties the record caches, and lets the stores write what they kept back from their changelogs.
@@ -204,9 +205,9 @@ class task {
   [[nodiscard]] std::int64_t partition_time_ms(std::string_view topic) const;
   void set_partition_time(std::string_view topic, std::int64_t time_ms);
   /// Of the operators that have started.
-  [[nodiscard]] const operator_times& times_of_operators() const { return operator_times_; }
+  [[nodiscard]] const task_times& times() const { return times_; }
   /// Before `start`, once for each partition's commit. The highest time of each operator counts.
-  void add_committed_times(const operator_times& committed);
+  void add_committed_times(const task_times& committed) { committed_times_.merge(committed); }
   [[nodiscard]] std::int64_t stream_time_ms() const { return stream_time_ms_; }
   void request_commit() { commit_requested_ = true; }
   /// A processor asked for a commit since the last call.
@@ -253,7 +254,6 @@ class task {
   /// Adds the times that a restart needs to resume paused results, or removes them.
   void note_due_results();
   [[nodiscard]] operator_time& time_named(std::string_view name);
-  [[nodiscard]] static std::string seen_clock_name(std::string_view store) { return std::string(store) + " seen"; }
 
   task_id id_;
   const topology_parts& parts_;
@@ -289,9 +289,9 @@ class task {
   std::int64_t stream_time_ms_ = -1;
   /// As `operator_context::first_start_ms`.
   std::int64_t first_start_ms_ = -1;
-  operator_times operator_times_;
+  task_times times_;
   /// They may include operators of an earlier topology.
-  operator_times committed_times_;
+  task_times committed_times_;
   bool commit_requested_ = false;
   std::optional<error> failure_;
   /// The record that is being processed.

@@ -6,7 +6,6 @@
 
 #include "core/base/topic_name.hpp"
 #include "streams/operators/producer_jitter.hpp"
-#include "streams/runtime/commit/offset_metadata.hpp"
 #include "streams/runtime/task/change_format.hpp"
 #include "streams/runtime/task/failures.hpp"
 #include "streams/state/big_endian.hpp"
@@ -46,16 +45,9 @@ operator_time& task_node::time_of_operator(std::string_view store) {
 
 std::int64_t& task_node::time_seen_by(std::string_view store) {
   const std::string stored = stored_name_of(task_.parts_, store);
-  const std::string name = task::seen_clock_name(stored);
-  if (task_.parts_.watermark_idle_ms) return task_.time_named(name).time_ms;
-  const std::int64_t committed_ms = task_.committed_times_[operator_key(name)].time_ms;
-  return task_.seen_times_ms_.try_emplace(stored, committed_ms).first->second;
-}
-
-void task_node::forget_time_of_operator(std::string_view store) {
-  const std::uint32_t key = operator_key(stored_name_of(task_.parts_, store));
-  task_.operator_times_.erase(key);
-  task_.committed_times_.erase(key);
+  std::int64_t& committed_ms = task_.time_named(stored).seen_ms;
+  return task_.parts_.watermark_idle_ms ? committed_ms
+                                        : task_.seen_times_ms_.try_emplace(stored, committed_ms).first->second;
 }
 
 result_burst& task_node::burst_of(std::string_view store) {
@@ -288,6 +280,9 @@ bool task::source_node::read_rows(bytes_view from) {
 void task::source_node::take(const record_view& record, std::int64_t timestamp_ms) {
   untyped_record out{.timestamp_ms = timestamp_ms, .headers = record.headers};
   if (is_internal_ && has_written_time(record)) out.headers = record.headers.first(record.headers.size() - 1);
+  const bool has_integer_key = is_internal_ && !out.headers.empty() && out.headers.back().key == integer_key_header;
+  if (has_integer_key) out.headers = out.headers.first(out.headers.size() - 1);
+  if (text_keys_ != nullptr && record.key) text_keys_->follow(*record.key, has_integer_key);
   if (context_reader_) {
     const result<void> done = context_reader_->read(task_.topic_, record, *key_, *value_);
     if (!done) return refuse(failed_step::read, done.error().message, done.error().code);
@@ -318,8 +313,7 @@ result<std::optional<bytes_view>> task::sink_node::write(const serde_ptr& with, 
   if (value == nullptr) return std::optional<bytes_view>();
   into.clear();
   if (const auto* serde = has_context_ && &with != &spec_.partitioned_by ? as_context_serde(with) : nullptr) {
-    const serde_context place{
-        .topic = topic_, .is_key = &with == &spec_.sink.key, .is_internal = task_.parts_.is_internal(spec_.sink.topic)};
+    const serde_context place{.topic = topic_, .is_key = &with == &spec_.sink.key, .is_internal = is_internal_};
     MOLDAU_TRY(serde->write_to(place, value, into));
   } else {
     MOLDAU_TRY(with->write(value, into));
@@ -349,6 +343,12 @@ bool task::sink_node::can_copy_values() const {
                              [&](const auto& each) { return each.second == spec_.sink.topic; });
 }
 
+void task::sink_node::add_header(client::outgoing_record& to, header_view header) {
+  if (to.headers.data() != headers_.data() || to.headers.empty()) headers_.assign_range(to.headers);
+  headers_.push_back(header);
+  to.headers = headers_;
+}
+
 void task::sink_node::add_written_time(client::outgoing_record& to) {
   const std::int64_t time_ms = to.timestamp_ms.value_or(0);
   const bool has_origin = task_.record_ != nullptr && task_.record_->offset != no_offset;
@@ -363,9 +363,7 @@ void task::sink_node::add_written_time(client::outgoing_record& to) {
   append_number(written_time_, last_written_.time_ms);
   append_number(written_time_, last_written_.rank);
   if (spec_.order.sorts_by_writer_time) append_number(written_time_, task_.stream_time_ms());
-  headers_.assign(to.headers.begin(), to.headers.end());
-  headers_.push_back({.key = written_time_header, .value = bytes_view(written_time_)});
-  to.headers = headers_;
+  add_header(to, {.key = written_time_header, .value = bytes_view(written_time_)});
 }
 
 result<void> task::sink_node::send(const untyped_record& in) {
@@ -377,6 +375,11 @@ result<void> task::sink_node::send(const untyped_record& in) {
     out.value = task_.record_->value;
   } else {
     MOLDAU_TRY_ASSIGN(out.value, write(spec.value, in.value, value_));
+  }
+  if (text_keys_ != nullptr && out.key) {
+    const bool is_integer = text_keys_->is_integer(in.key);
+    text_keys_->follow(*out.key, is_integer);
+    if (is_integer && is_internal_) add_header(out, {.key = integer_key_header});
   }
   if (passes_written_time_) add_written_time(out);
   if (spec.form == value_form::change) {

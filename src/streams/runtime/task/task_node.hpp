@@ -7,6 +7,7 @@
 #include "streams/runtime/task/task.hpp"
 #include "streams/runtime/task/written_time.hpp"
 #include "streams/topology/serde_topics.hpp"
+#include "streams/topology/text_key_serde.hpp"
 #include "streams/topology/time_flow.hpp"
 
 namespace moldau::streams {
@@ -34,7 +35,6 @@ class task_node : public operator_context {
   void forward_to(std::size_t child, const untyped_record& out) override { hand_over(*children_.at(child), out); }
   state_store& find_store(std::string_view name) final;
   [[nodiscard]] operator_time& time_of_operator(std::string_view store) final;
-  void forget_time_of_operator(std::string_view store) final;
   [[nodiscard]] std::int64_t& time_seen_by(std::string_view store) final;
   [[nodiscard]] bool may_be_replayed() const final { return task_.record_ != nullptr && task_.may_be_replayed_; }
   [[nodiscard]] bool is_replaying() const final { return task_.around_.is_replaying(); }
@@ -134,6 +134,8 @@ class task::source_node final : public task_node {
   std::vector<std::byte> rewritten_key_;
   std::unique_ptr<context_reader> context_reader_ = context_reader::make(task_.parts_, spec_.source);
   const bool is_internal_ = !spec_.source.topics.empty() && task_.parts_.is_internal(spec_.source.topics.front());
+  const text_key_serde* const text_keys_ =
+      is_internal_ ? find_text_keys(task_.parts_, spec_.source.topics.front(), spec_.source.key) : nullptr;
 };
 
 class task::processor_node : public task_node {
@@ -163,6 +165,7 @@ class task::sink_node final : public task_node {
   result<std::optional<bytes_view>> write(const serde_ptr& with, const void* value, std::vector<std::byte>& into);
   /// Whether it writes one of `topology_parts::input_copies`, whose reader understands the input's own bytes.
   [[nodiscard]] bool can_copy_values() const;
+  void add_header(client::outgoing_record& to, header_view header);
   void add_written_time(client::outgoing_record& to);
   result<void> send(const untyped_record& in);
   /// After a failure to send a regrouped table's update: if its old row is to blame, sends the rest and returns true.
@@ -186,7 +189,9 @@ class task::sink_node final : public task_node {
   std::vector<std::byte> change_;
   const bool has_context_ =
       as_context_serde(spec_.sink.key) != nullptr || as_context_serde(spec_.sink.value) != nullptr;
+  const bool is_internal_ = task_.parts_.is_internal(spec_.sink.topic);
   const bool copies_values_ = can_copy_values();
+  const text_key_serde* const text_keys_ = find_text_keys(task_.parts_, spec_.sink.topic, spec_.sink.key);
   const bool passes_written_time_ = passes_written_time(task_.parts_, spec_);
   const bool follows_processor_ = std::ranges::any_of(ancestors_of(task_.parts_, spec_), &node_spec::is_user_processor);
   std::vector<header_view> headers_;

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <chrono>
 
-#include "streams/runtime/commit/store_formats.hpp"
+#include "streams/runtime/commit/task_commit.hpp"
 #include "streams/runtime/task/failures.hpp"
 #include "streams/runtime/thread/stream_thread.hpp"
 
@@ -256,9 +256,9 @@ rt::task<result<void>> stream_thread::commit_loss_of(topic_partition changelog) 
   MOLDAU_CO_TRY_ASSIGN(auto offsets,
                        co_await consumer_->committed(std::move(inputs)).stopped_by(aborting_.get_token()));
   for (auto& [partition, commit] : offsets) {
-    offset_metadata times = read_offset_metadata(commit.metadata);
-    note_lost_changelog(store, times.formats);
-    commit.metadata = write_offset_metadata(times.partition_time_ms, times.operators, times.formats).text;
+    task_commit changed = read_commit(with_.plan.parts(), partition.topic, commit.metadata);
+    changed.program.add(store).has_lost_changelog = true;
+    commit.metadata = write_commit(changed).text;
   }
   co_return co_await commit_offsets(std::move(offsets));
 }

@@ -6,8 +6,8 @@
 #include <set>
 
 #include "streams/runtime/checks/abandoned_topics.hpp"
-#include "streams/runtime/commit/offset_metadata.hpp"
 #include "streams/runtime/commit/store_formats.hpp"
+#include "streams/runtime/commit/task_commit.hpp"
 #include "streams/runtime/task/failures.hpp"
 #include "streams/runtime/topics/internal_topics.hpp"
 #include "streams/state/replaced_rows.hpp"
@@ -237,7 +237,7 @@ std::optional<std::string> task_opener::reopen_windows(live_task& task, const ch
 
 result<void> task_opener::open(task_slot& slot, const cluster_facts& facts) {
   std::int64_t committed_time_ms = -1;
-  store_formats formats;
+  program_facts committed;
   bool accepts_loss = false;
   // Other tools erase the metadata when they set offsets.
   bool is_rewound =
@@ -245,18 +245,18 @@ result<void> task_opener::open(task_slot& slot, const cluster_facts& facts) {
                           [&](const auto& each) { return facts.starts.at(each.first).metadata.empty(); }) &&
       !std::ranges::all_of(slot.partitions, [&](const auto& each) { return facts.unread.contains(each.first); });
   for (const auto& [partition, is_paused] : slot.partitions) {
-    const offset_metadata times = read_offset_metadata(facts.starts.at(partition).metadata);
-    committed_time_ms = std::max(committed_time_ms, times.partition_time_ms);
+    const task_commit commit = read_commit(with_.plan.parts(), partition.topic, facts.starts.at(partition).metadata);
+    committed_time_ms = std::max(committed_time_ms, commit.restore_time_ms);
     MOLDAU_TRY(
-        check_formats(with_.plan.parts(), with_.plan.stores_of(slot.id()), times.formats, with_.plan.application_id));
-    MOLDAU_TRY(check_store_placements(with_, partition.topic, times.formats));
-    MOLDAU_TRY(check_waiting_records(with_.plan.parts(), times.formats));
+        check_formats(with_.plan.parts(), with_.plan.stores_of(slot.id()), commit.program, with_.plan.application_id));
+    MOLDAU_TRY(check_store_placements(with_, partition.topic, commit));
+    MOLDAU_TRY(check_waiting_records(with_.plan.parts(), commit.program));
     // A quiet partition's commit names earlier ends of the changelogs.
-    for (const auto& [key, number] : times.formats) formats[key] = std::max(formats[key], number);
-    is_rewound |= times.is_rewound;
-    accepts_loss |= times.accepts_state_loss;
-    if (times.accepts_state_loss) continue;
-    if (auto whole = check_changelog_ends(with_.plan, slot.id(), facts.changelogs, times.formats); !whole) {
+    committed.merge(commit.program);
+    is_rewound |= commit.is_rewound;
+    accepts_loss |= commit.accepts_state_loss;
+    if (commit.accepts_state_loss) continue;
+    if (auto whole = check_changelog_ends(with_.plan, slot.id(), facts.changelogs, commit.program); !whole) {
       // With acks=1, a commit may be ahead of the changelog's followers for a while.
       if (with_.clients.producer.acks == client::acks::all) return whole;
       return retry_later({&slot}, {errc::offset_not_available, whole.error().message});
@@ -274,7 +274,7 @@ result<void> task_opener::open(task_slot& slot, const cluster_facts& facts) {
     opened.reset();
     return tasks_.rebuild(slot, *why);
   }
-  warn_of_lost_starts(with_, task, facts.changelogs, formats);
+  warn_of_lost_starts(with_, task, facts.changelogs, committed);
   const result<std::optional<std::string>> stale = plan_restore(
       task, facts.changelogs, facts.starts, with_.home.wall_ms(), is_promotion ? -1 : with_.options.state_age_max_ms);
   if (!stale || stale->has_value()) {

@@ -47,9 +47,9 @@ std::string describe_late_records(late_kind kind, const std::string& number, std
     case late_kind::later_aggregate:
       return fmt::format(
           "processed {} after a later one of the same key, by up to {} ms. That is harmless for a sum, but a last "
-          "value may be outdated. If the step follows final results or a left or outer join of streams, call "
-          "repartition() before it, which sorts the records and delays them by up to a window. A table with a history "
-          "keeps the newest row in any order. {}",
+          "value may be outdated. If the step follows a merge, call repartition() before it, which sorts the records. "
+          "A "
+          "table with a history keeps the newest row in any order. {}",
           number, lateness_ms, mixed_input_remedy);
     case late_kind::later_row:
       return fmt::format(

@@ -16,8 +16,8 @@
 #include "streams/runtime/checks/new_stores.hpp"
 #include "streams/runtime/checks/partition_check.hpp"
 #include "streams/runtime/checks/stored_keys.hpp"
-#include "streams/runtime/commit/offset_metadata.hpp"
 #include "streams/runtime/commit/store_formats.hpp"
+#include "streams/runtime/commit/task_commit.hpp"
 #include "streams/runtime/services/key_check.hpp"
 #include "streams/runtime/task/failures.hpp"
 #include "streams/runtime/topics/stored_layout.hpp"
@@ -248,24 +248,6 @@ rt::task<void> inspect_outputs(client::admin& admin, application_plan& plan, con
   if (found && !found->empty()) co_await find_output_retentions(admin, plan, *found);
 }
 
-void warn_of_older_regroups(const application_plan& plan, const application_options& options,
-                            const std::map<topic_partition, client::committed_offset>& commits) {
-  for (const auto& [name, node] : plan.parts().nodes) {
-    if (!node.counts_group_members || node.stores.empty()) continue;
-    const store_spec& store = plan.parts().stores.at(node.stores.front());
-    const auto is_older = [&](const auto& each) {
-      return is_older_commit_of(plan.parts(), store, read_offset_metadata(each.second.metadata).formats);
-    };
-    if (std::ranges::none_of(commits, is_older)) continue;
-    options.client.log(
-        client::log_severity::warn,
-        fmt::format("store {} regroups a table, and has rows of release 0.5 or earlier. They may be wrong "
-                    "if that table is an aggregate, is suppressed, or joins two tables with a common "
-                    "source: run `moldau streams reset {} --execute` then",
-                    store.name, plan.application_id));
-  }
-}
-
 /// For a group without commits of the users' topics. A crash during the very first commit looks the same, so this is no
 /// refusal.
 rt::task<void> warn_of_lost_offsets(client::admin& admin, const application_plan& plan,
@@ -303,13 +285,12 @@ rt::task<result<void>> check_committed_formats(client::admin& admin, application
   plan.may_have_abandoned_topics = !commits || mentions_abandoned_topics(*commits, plan);
   // An instance may start while the group has no coordinator.
   if (!commits) co_return result<void>();
-  warn_of_older_regroups(plan, options, *commits);
   keep_partitioners(plan, usual, *commits);
   result<void> batches;
   for (const auto& [partition, commit] : *commits) {
-    const store_formats formats = read_offset_metadata(commit.metadata).formats;
-    MOLDAU_CO_TRY(check_formats(plan.parts(), stores, formats, plan.application_id));
-    if (batches) batches = check_waiting_records(plan.parts(), formats);
+    const program_facts committed = read_commit(plan.parts(), partition.topic, commit.metadata).program;
+    MOLDAU_CO_TRY(check_formats(plan.parts(), stores, committed, plan.application_id));
+    if (batches) batches = check_waiting_records(plan.parts(), committed);
   }
   if (!batches) {
     // Running instances finish their batches before they give up their tasks.
@@ -337,7 +318,8 @@ rt::task<result<void>> choose_key_form(client::admin& admin, const application_p
     if (!commits) co_return fail(commits.error().code, "the commits can't be read: " + commits.error().message);
     for (const auto& [partition, commit] : *commits) {
       if (commit.metadata.empty()) continue;
-      is_canonical = is_canonical.value_or(true) && has_canonical_keys(read_offset_metadata(commit.metadata).formats);
+      is_canonical = is_canonical.value_or(true) &&
+                     read_commit(plan.parts(), partition.topic, commit.metadata).program.has_canonical_keys;
     }
   }
   const bool was_canonical = interpreter->uses_canonical_keys();

@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "streams/runtime/checks/new_stores.hpp"
-#include "streams/runtime/commit/store_formats.hpp"
+#include "streams/runtime/commit/task_commit.hpp"
 #include "streams/topology/former_layout.hpp"
 #include "streams/topology/plan.hpp"
 #include "streams/topology/serde_topics.hpp"
@@ -19,16 +19,16 @@ namespace {
 struct stored_layout {
   /// Without the application's id.
   std::set<std::string> topics = {};
-  std::map<topic_partition, client::committed_offset> commits = {};
+  group_commits commits = {};
   /// Of all commits.
-  store_formats formats = {};
+  program_facts facts = {};
   /// Some commit describes the application, so it hasn't been reset since.
   bool is_described = false;
   /// It has such a commit, or offsets and stores: other tools erase the description when they set offsets.
   bool has_run = false;
 
   [[nodiscard]] bool has_store(const store_spec& store) const {
-    return topics.contains(store.name + "-changelog") || mentions_store(formats, store);
+    return topics.contains(store.name + "-changelog") || facts.mentions(store.name);
   }
 };
 
@@ -39,13 +39,13 @@ std::set<std::string> optional_topics_of(const topology_parts& parts) {
   return out;
 }
 
-bool has_count_outputs(const topology_parts& parts) {
-  return parts.interpreter && parts.interpreter->has_count_outputs();
+bool has_default_values(const topology_parts& parts) {
+  return parts.interpreter && parts.interpreter->has_default_values();
 }
 
 bool has_several_layouts(const topology_parts& parts) {
   return !optional_topics_of(parts).empty() || !parts.derived_names.empty() || !parts.stores_without_grace.empty() ||
-         has_count_outputs(parts) ||
+         has_default_values(parts) ||
          std::ranges::any_of(parts.nodes, [](const auto& each) { return each.second.is_commutative; });
 }
 
@@ -53,7 +53,7 @@ bool has_several_layouts(const topology_parts& parts) {
 bool needs_commits(const topology_parts& parts, const stored_layout& found) {
   const auto has_topic = [&](const std::string& topic) { return found.topics.contains(topic); };
   const auto has_store = [&](const std::string& store) { return found.has_store(parts.stores.at(store)); };
-  return has_count_outputs(parts) || !std::ranges::all_of(optional_topics_of(parts), has_topic) ||
+  return has_default_values(parts) || !std::ranges::all_of(optional_topics_of(parts), has_topic) ||
          !std::ranges::all_of(parts.stores_without_grace, has_store);
 }
 
@@ -75,14 +75,14 @@ rt::task<result<stored_layout>> find_stored_layout(client::admin& admin, const t
   for (const auto& [partition, commit] : out.commits) {
     out.is_described |= !commit.metadata.empty();
     out.has_run |= has_stores || out.is_described;
-    out.formats.merge(read_offset_metadata(commit.metadata).formats);
   }
+  out.facts = read_program_facts(parts, out.commits);
   co_return out;
 }
 
 bool has_read_inputs_directly(const topology_parts& parts, const stored_layout& found) {
   const auto has_topic = [&](const std::string& topic) { return found.topics.contains(topic); };
-  return found.has_run && !repartitions_inputs(found.formats) &&
+  return found.has_run && !found.facts.repartitions_inputs &&
          std::ranges::none_of(optional_topics_of(parts), has_topic);
 }
 
@@ -101,8 +101,8 @@ result<void> adopt(const std::shared_ptr<topology>& in, const stored_layout& fou
     if (!found.has_store(parts.stores.at(store)))
       return fail(errc::invalid_argument, describe_missing_grace(parts, store));
   }
-  if (has_count_outputs(parts))
-    MOLDAU_TRY(parts.interpreter->choose_count_form(!found.is_described || has_json_counts(found.formats)));
+  if (has_default_values(parts))
+    MOLDAU_TRY(parts.interpreter->choose_value_form(!found.is_described || found.facts.has_plain_values));
   // A serde's subjects are named after its stores and topics.
   if (parts.reads_inputs_directly || !parts.stored_names.empty()) bind_serdes(parts, application_id);
   return {};

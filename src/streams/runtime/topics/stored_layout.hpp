@@ -20,7 +20,7 @@ namespace moldau::streams {
 /// - An application that has joined or merged its topics directly goes on without repartition topics for them.
 /// - Stores and topics keep their numbered names.
 /// - A sum that has sorted its input goes on doing so.
-/// - A window without a grace period keeps one of 0, and Python's counts keep their format.
+/// - A window without a grace period keeps one of 0, and Python's values keep their form.
 ///
 /// Errors: `errc::invalid_argument` for a new window without a grace period; the brokers'.
 [[nodiscard]] rt::task<result<std::shared_ptr<const topology>>> adopt_stored_layout(
