@@ -34,7 +34,9 @@ record_view copied(const record_view& from, wire::arena& into) {
 /// All that comes out of a payload, in a block that is used again. The block grows with what really comes out.
 result<shared_bytes> inflate(wire::codec type, bytes_view payload, decode_context& with) {
   MOLDAU_TRY_ASSIGN(auto source, wire::decompressor::open(type, payload, with.codecs));
-  shared_bytes out = with.buffers.take(payload.size() * with.growth);
+  // The pool's blocks are at least this large, and it reuses one only for a request of about its size.
+  constexpr std::size_t block_bytes_min = std::size_t{64} * 1024;
+  shared_bytes out = with.buffers.take(std::max(payload.size() * with.growth, block_bytes_min));
   std::size_t size = 0;
   while (true) {
     MOLDAU_TRY_ASSIGN(const std::size_t got, source.read(out.writable().subspan(size)));
