@@ -10,8 +10,10 @@ namespace moldau::connectors::cdc {
 namespace {
 
 std::unexpected<error> advise_new_snapshot(const error& why) {
-  return fatal(why.message +
-               ". To start over with a new snapshot, reset the connector's offsets or set snapshot.mode=when_needed");
+  return fatal(
+      why.message +
+      ". To start over with a new snapshot, reset the connector's offsets or set snapshot.mode=when_needed"
+      ". Rows that were deleted meanwhile get no record, so first delete the tables' topics and empty their copies");
 }
 
 }  // namespace
@@ -69,7 +71,9 @@ void capture_task::report_whole_records() {
   const bool is_in_snapshot = !is_streaming_ && (reader_ || pending_error_);
   if ((!count && !is_in_snapshot) || context_->is_preview()) return;
   const std::int64_t report = is_in_snapshot ? -1 : static_cast<std::int64_t>(*count);
-  static_cast<void>(context_->stored_offset(value::map({{"moldau.whole.records", report}})));
+  static_cast<void>(context_->stored_offset(
+      value::map({{"moldau.whole.records", report},
+                  {"moldau.unfinished.topics", value::array(incremental_->list_unfinished_topics())}})));
 }
 
 result<void> capture_task::check_exclusions() {

@@ -121,6 +121,17 @@ void incremental_snapshot::store_state() {
   needs_checkpoint_ = true;
 }
 
+std::vector<value> incremental_snapshot::list_unfinished_topics() const {
+  std::vector<value> out;
+  for (const snapshot_request& one : requests_) {
+    const std::string table = without_quotes(one.table);
+    std::string_view name = table;
+    const std::string space(take_until(name, '.'));
+    out.emplace_back(topic_name(join({setup_.options.prefix, space, std::string(name)}, setup_.options.delimiter)));
+  }
+  return out;
+}
+
 bool incremental_snapshot::is_due() const {
   if (source_ == nullptr) return false;
   if (file_ && steady_now() >= file_check_at_) return true;

@@ -27,6 +27,8 @@ class incremental_snapshot final : public stream_observer {
   /// Executes the signals, reads a chunk and sends rows, as far as each is due. Call it once in a poll, and only
   /// between the stream's transactions; `stream_offset` is the position there.
   [[nodiscard]] result<void> advance(const value& stream_offset);
+  /// The topics of the tables that are being read or are yet to be read, also during a pause.
+  [[nodiscard]] std::vector<value> list_unfinished_topics() const;
 
   [[nodiscard]] bool is_due() const override;
   void request_snapshot(snapshot_request request) override;

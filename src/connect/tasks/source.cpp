@@ -487,6 +487,7 @@ result<void> source_runner::prepare_topic(const abi::record& one, const abi::rec
     }
   }
   topics_.insert(name);
+  capture_commits_.note_route(detail::view(made.topic), name);
   env_.tell_topic(name);
   return {};
 }

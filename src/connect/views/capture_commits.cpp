@@ -29,8 +29,32 @@ capture_commits::~capture_commits() {
 
 bool capture_commits::take_report(const value& report) {
   const value& count = report["moldau.whole.records"];
-  if (!count.is_null()) whole_records_ = count.integer();
-  return !count.is_null();
+  if (count.is_null()) return false;
+  whole_records_ = count.integer();
+  topic_set unfinished;
+  for (const value& topic : report["moldau.unfinished.topics"].items()) unfinished.emplace(topic.text());
+  has_new_records_ |= unfinished != unfinished_sources_;
+  unfinished_sources_ = std::move(unfinished);
+  return true;
+}
+
+capture_commits::topic_set capture_commits::find_unfinished_topics() const {
+  topic_set out;
+  for (const std::string& source : unfinished_sources_) {
+    bool is_known = topics_.contains(source) || earlier_topics_.contains(source);
+    out.insert(source);
+    for (const auto& [to, from] : routes_) {
+      if (from != source) continue;
+      is_known = true;
+      out.insert(to);
+    }
+    // Until its first record shows otherwise, a transform may send the table to any topic.
+    if (!is_known && !detail::trim(settings({}, env_.config).text("transforms")).empty()) {
+      out.insert_range(topics_);
+      out.insert_range(earlier_topics_);
+    }
+  }
+  return out;
 }
 
 void capture_commits::before_record(client::producer& sender) {
@@ -57,7 +81,8 @@ void capture_commits::note_ends_if_due(client::producer& sender) {
 void capture_commits::after_poll(client::producer& sender, bool is_committed) {
   const bool is_in_snapshot = whole_records_ == unfinished_snapshot;
   // A view of the snapshot's next table must learn to wait before it reads.
-  if (is_in_snapshot && listed_topics_ != topics_.size() && !has_warned_) next_ends_ = {};
+  if ((is_in_snapshot || !unfinished_sources_.empty()) && listed_topics_ != topics_.size() && !has_warned_)
+    next_ends_ = {};
   if (is_in_snapshot || whole_records_ == polled_records_) note_ends_if_due(sender);
   whole_records_.reset();
   polled_records_ = 0;
@@ -96,10 +121,12 @@ result<void> capture_commits::note_ends(client::producer& sender) {
   for (const topic_partition& partition : partitions_) wanted.emplace(partition, client::offset_spec::latest());
   MOLDAU_TRY_ASSIGN(const auto listed,
                     wait(admin_->list_offsets(std::move(wanted), client::isolation::read_uncommitted)));
+  const topic_set unfinished = find_unfinished_topics();
   for (const auto& [partition, found] : listed) {
     if (!found) next_refresh_ = {};
     MOLDAU_TRY(found);
-    ends[partition] = found->offset;
+    // Only the views of that table wait for the end of its snapshot.
+    ends[partition] = unfinished.contains(partition.topic) ? offset(0) : found->offset;
     // Another connector has taken that topic over.
     const auto known = ends_.find(partition);
     const bool has_moved = known != ends_.end() && known->second != offset(0) && known->second != found->offset;

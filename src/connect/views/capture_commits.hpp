@@ -31,6 +31,8 @@ class capture_commits {
 
   /// Returns whether this is the task's report, during a poll, of how many of its records complete whole transactions.
   bool take_report(const value& report);
+  /// Transforms have sent a record of the task's topic `from` to the topic `to`.
+  void note_route(std::string_view from, std::string_view to) { routes_.emplace(to, from); }
   /// Call it before each record of a poll. At the end of a transaction, it may wait for the earlier records.
   void before_record(client::producer& sender);
   /// Call it after a poll whose records were all sent. With `is_committed`, it writes the offsets that it has noted.
@@ -46,6 +48,8 @@ class capture_commits {
   [[nodiscard]] result<void> list_partitions();
   [[nodiscard]] result<void> note_ends(client::producer& sender);
   void note_ends_if_due(client::producer& sender);
+  /// The topics that have only a part of their table's incremental snapshot.
+  [[nodiscard]] topic_set find_unfinished_topics() const;
   void write_ends();
   template <typename T>
   [[nodiscard]] result<T> wait(async<T> call) {
@@ -59,6 +63,10 @@ class capture_commits {
   std::optional<client::admin> admin_;
   std::optional<client::producer> producer_;
   std::optional<std::int64_t> whole_records_;
+  /// From the task's last report, so these are the names before any transform.
+  topic_set unfinished_sources_;
+  /// For each of `topics_`: its name before the transforms.
+  std::map<std::string, std::string, std::less<>> routes_;
   std::int64_t polled_records_ = 0;
   bool has_new_records_ = false;
   /// Topics that only an earlier run has written. Views must know them before their next record.
