@@ -93,6 +93,7 @@ result<void> run_request(const json& request, const std::stop_token& stop, const
                 .samples_all = config.flag("view.sample.all")},
       .revision = config.integer("view.revision"),
       .discarded_ms = connect::detail::parse<std::int64_t>(text("view.discard.history")).value_or(0),
+      .discarded_columns_ms = connect::detail::parse<std::int64_t>(text("view.discard.column.history")).value_or(0),
       .owner = request.at("owner"),
       .was_owner = request.at("was_owner"),
       .skips_bad_records = text("errors.tolerance") == "all",

@@ -103,6 +103,11 @@ class view_task final : public connect::source_task {
          .default_value = "",
          .doc = "The number from the refusal of a rebuild. It rebuilds the view once from the records that exist now.",
          .check = check_discarded},
+        {.name = "view.discard.column.history",
+         .default_value = "",
+         .doc = "The same number, but the view gives up only the history of the columns that its new query adds or "
+                "removes.",
+         .check = check_discarded},
         limit_key("view.state.max.bytes", "10737418240", "The view stops if its state takes more disk space."),
         limit_key("view.cache.bytes", "268435456", "The memory for cached state.", 4 << 20),
         limit_key("view.step.max.rows", "2000000", "The view stops if one record makes an operator give more rows."),

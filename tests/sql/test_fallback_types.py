@@ -398,6 +398,35 @@ class FallbackTypes(SqlTest):
         self.assertIn("no label", self.refusal("FROM topic('postgresql') WHERE status > 'payed'"))
         self.assertIn("order of an enum", self.refusal("SELECT median(status) FROM topic('postgresql')"))
 
+    def test_an_enum_keeps_its_order_in_an_array_and_in_plain_json(self):
+        labels = "new,paid,done"
+        enum = {"type": "string", "optional": True, "name": "io.debezium.data.Enum", "parameters": {"allowed": labels}}
+        schema = {"type": "struct", "fields": [enum | {"field": "status"},
+                                               {"type": "array", "field": "steps", "optional": True, "items": enum}]}
+        rows = [{"status": "done", "steps": ["new", "done"]}, {"status": "new", "steps": ["new", "paid", None]},
+                {"status": None, "steps": None}]
+        context = {"__debezium.context.connectorName": "postgresql"}
+        self.send("with_schema", [{"value": json.dumps({"schema": schema, "payload": row}), "headers": context}
+                                  for row in rows])
+        types = {"moldau.types": json.dumps({"enums": {"status": labels, "steps": labels}})}
+        self.send("without_schema", [{"value": json.dumps(row), "headers": context | types} for row in rows])
+        for topic in ("with_schema", "without_schema"):
+            for query, expected in [
+                ("SELECT max(status) FROM {}", "done"),
+                ("SELECT max(steps[2]) FROM {}", "done"),
+                ("SELECT max(step) FROM (SELECT unnest(coalesce(steps, [])) AS step FROM {})", "done"),
+                ("SELECT max(step) FROM {}, unnest(steps || steps) s(step)", "done"),
+                ("SELECT count(*) FROM {} WHERE 'paid' < ANY(steps)", 1),
+                ("SELECT max(steps) FROM {}", ["new", "done"]),
+                ("SELECT status FROM {} ORDER BY steps LIMIT 1", "new"),
+                ("SELECT status FROM {} WHERE steps >= ['new', 'done']", "done"),
+                ("SELECT max((steps::VARCHAR[])[2]) FROM {}", "paid"),
+                ("SELECT max(coalesce(steps, ['none', 'unknown'])[2]) FROM {}", "unknown"),
+            ]:
+                with self.subTest(query, topic=topic):
+                    self.assertEqual(self.rows(query.format(topic)), [(expected,)])
+            self.assertIn("order of an enum", self.refusal(f"SELECT list_max(steps) FROM {topic}"))
+
     def test_percentiles_keep_their_digits(self):
         self.send("prices", ['{"price": 1.25}', '{"price": 1.26}'])
         self.assertEqual(

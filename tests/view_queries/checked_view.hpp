@@ -49,7 +49,7 @@ class checked_view {
     ++topics_.columns[3].scale;
     plan wider = plan_view(topics_, query_, planned.time_zone).value();
     const auto transfer = plan_transfer(name_columns(planned), name_columns(wider), true);
-    if (!transfer || planned.key == key_kind::none) return false;
+    if (!transfer || transfer->needs_row_count || planned.key == key_kind::none) return false;
     const plan earlier = std::exchange(planned, std::move(wider));
     const auto earlier_state = std::exchange(stored, std::make_unique<memory_state>());
     reopen();

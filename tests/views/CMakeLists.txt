@@ -8,7 +8,7 @@ moldau_test(views.recovery KIND cli ${common} ${python} test_recovery)
 moldau_test(views.many_failures KIND cli ${common} ${python} test_recovery ENVIRONMENT MOLDAU_VIEW_FAILURES=200
             TIMEOUT 1800)
 moldau_test(views.statements KIND cli ${common} ${python} test_statements test_inputs test_readers test_follow
-            test_failover)
+            test_failover test_restore)
 moldau_test(views.lifecycle KIND cli ${common} ${python} test_lifecycle test_history)
 moldau_test(views.chains KIND cli ${common} ${python} test_chains)
 moldau_test(views.many_chains KIND cli ${common} ${python} test_chains.Chains ENVIRONMENT MOLDAU_VIEW_CHAINS=50

@@ -85,6 +85,54 @@ class CapturedJoin(ViewTest):
         self.resume("furthest")
         self.assertRegex(self.wait_for_state("furthest", "FAILED"), "(?s)new label.*view.discard.history")
 
+    def test_a_chain_ranks_the_enums_of_an_array_in_plain_json(self):
+        database = Postgres()
+        self.addCleanup(database.remove)
+        database.run("CREATE TYPE stage AS ENUM ('new', 'paid', 'done');"
+                     "CREATE TABLE parcels (id int PRIMARY KEY, stage stage DEFAULT 'new', steps stage[]);"
+                     "INSERT INTO parcels VALUES (1, 'done', '{new,done}'), (2, 'paid', '{new,paid}');")
+        self.worker.create("post", database.connector("postgres", "post") | {
+            "value.converter": "org.apache.kafka.connect.json.JsonConverter", "value.converter.schemas.enable": "false"})
+        self.addCleanup(lambda: self.worker.ask("DELETE", "/connectors/post"))
+        wait_until("the snapshot is there", lambda: "post.public.parcels" in self.topics() and len(
+            self.receive("post.public.parcels")) == 2, details=lambda: self.task("post"))
+        self.create("tracked", "SELECT id, stage, steps FROM post.public.parcels")
+        self.create("reached", "SELECT max(stage) AS stage, max(step) AS step, max(steps) AS steps "
+                               "FROM (SELECT *, unnest(steps) AS step FROM tracked)")
+        # The connector has then described the table with the earlier labels.
+        database.run("UPDATE parcels SET stage = 'new' WHERE id = 1;")
+        self.expect("reached", [("paid", "done", ["new", "done"])])
+        database.run("ALTER TYPE stage ADD VALUE 'archived';")
+        database.run("UPDATE parcels SET steps = '{new,archived}' WHERE id = 2;")
+        self.expect("reached", [("paid", "archived", ["new", "archived"])])
+
+    def test_only_the_views_of_a_table_wait_for_its_incremental_snapshot(self):
+        database = Postgres()
+        self.addCleanup(database.remove)
+        database.run("CREATE TABLE signals (id text PRIMARY KEY, type text, data text);"
+                     "CREATE TABLE stock (id int PRIMARY KEY, n int); CREATE TABLE sales (id int PRIMARY KEY);"
+                     "INSERT INTO stock SELECT generate_series(1, 2000), 1; INSERT INTO sales VALUES (1);")
+        self.worker.create("store", database.connector("postgres", "store") | {
+            "signal.data.collection": "public.signals", "incremental.snapshot.chunk.size": "5", "transforms": "route",
+            "transforms.route.type": "org.apache.kafka.connect.transforms.RegexRouter",
+            "transforms.route.regex": r"store\.public\.(.*)", "transforms.route.replacement": "store_$1"})
+        self.addCleanup(lambda: self.worker.ask("DELETE", "/connectors/store"))
+        wait_until("the snapshot is there", lambda: {"store_stock", "store_sales"} <= self.topics(),
+                   details=lambda: self.task("store"))
+        self.create("stocked", "SELECT sum(n) AS n FROM store_stock")
+        self.create("sold", "SELECT count(*) AS n FROM store_sales")
+        self.create("unsold", "SELECT max(a.n - b.n) AS n FROM stocked a, sold b")
+        self.expect("unsold", [(1999,)])
+        database.run("""INSERT INTO signals VALUES ('0', 'execute-snapshot', '{"data-collections": ["public.stock"]}'),
+                        ('1', 'pause-snapshot', NULL);""")
+        # The first statement changes every row without an event.
+        database.run("ALTER TABLE stock ALTER n TYPE int USING n * 2; INSERT INTO sales VALUES (2);")
+        self.expect("sold", [(2,)])
+        database.run("INSERT INTO signals VALUES ('2', 'resume-snapshot', NULL);")
+        self.expect("unsold", [(3998,)])
+        self.assertEqual([value["n"] for _, value in self.changes("stocked")], [2000, 4000])
+        self.assertEqual([value["n"] for _, value in self.changes("unsold")], [1999, 3998])
+
 
 class PostgresTransfers(ViewTest):
     def start_database(self):

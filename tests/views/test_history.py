@@ -10,14 +10,19 @@ from view_cases import ViewTest, event, row, state_topic, tombstone
 
 from testbed.waiting import wait_until
 
+DISCARD_COLUMNS = "WITH ('view.discard.column.history' = 'true')"
+
 
 class History(ViewTest):
     def expire(self, topic, before="end"):
         self.tool("topic", "delete-records", topic, f"0:{before}")
 
-    def replace(self, name, query):
+    def replace(self, name, query, options=""):
         """Returns the statement's notes."""
-        return self.sql(f"CREATE OR REPLACE MATERIALIZED VIEW {name} AS {query}")[1]
+        return self.sql(f"CREATE OR REPLACE MATERIALIZED VIEW {name} {options} AS {query}")[1]
+
+    def refuse(self, name, query):
+        return self.refusal(f"CREATE OR REPLACE MATERIALIZED VIEW {name} AS {query}")
 
     def setting(self, topic, name):
         admin = AdminClient({"bootstrap.servers": self.broker.bootstrap})
@@ -91,12 +96,82 @@ class History(ViewTest):
         self.expire("sales", 2)
         self.assertNotIn("null", self.replace("daily", query.format("count(*) AS c, 2 * sum(n) AS n, avg(n) AS mean")))
         self.assertEqual(self.current("daily"), [(1, 2, 6, Decimal("1.5")), (2, 1, 8, Decimal("4.0"))])
-        self.assertIn("null for the groups that exist", self.replace(
-            "daily", query.format("max(m) AS m, count(*) AS c, sum(n) AS n")))
+        with_most = query.format("max(m) AS m, count(*) AS c, sum(n) AS n")
+        self.assertIn("view.discard.column.history", self.refuse("daily", with_most))
+        self.assertIn("null for the groups that exist", self.replace("daily", with_most, DISCARD_COLUMNS))
         self.send("sales", [row(day=2, n=8, m=5), row(day=3, n=16, m=6)])
         self.expect("daily", [(1, None, 2, 3), (2, None, 2, 12), (3, 6, 1, 16)])
         for other in [query.format("count(*) AS c, sum(n + 1) AS n"), query.format("sum(n) AS n").replace("> 0", "> 1")]:
             self.assertIn("would lose its history", self.refusal(f"CREATE OR REPLACE MATERIALIZED VIEW daily AS {other}"))
+
+    def test_an_unknown_aggregate_never_becomes_a_value(self):
+        self.send("calls", [row(u=1, ms=10), row(u=2, ms=200)])
+        query = "SELECT u, count(*) AS n{} FROM calls GROUP BY u {}"
+        self.create("users", query.format("", "ORDER BY n DESC, u LIMIT 5"))
+        self.expire("calls", 1)
+        for added, clause in [(", coalesce(sum(ms), 0) AS ms", ""), (", if(min(ms) < 100, 'fast', 'slow') AS kind", ""),
+                              (", sum(ms) AS ms", "HAVING sum(ms) > 5"), (", sum(ms) AS ms", "ORDER BY ms LIMIT 5")]:
+            self.assertIn("not as part of a coalesce", self.refuse("users", query.format(added, clause)))
+        self.replace("users", query.format(", round(avg(ms), 1) AS mean, sum(ms)::BIGINT > 5 AS is_slow",
+                                           "ORDER BY n DESC, u LIMIT 5"), DISCARD_COLUMNS)
+        self.assertEqual(self.current("users"), [(1, 1, None, None), (2, 1, None, None)])
+        self.assertIn("unknown for older groups", self.refuse("users", query.format(", coalesce(sum(ms), 0) AS ms", "")))
+        self.assertEqual(self.current("users"), [(1, 1, None, None), (2, 1, None, None)])
+
+    def test_removing_an_aggregate_needs_consent(self):
+        self.send("lags", [row(ms=30), row(ms=20)])
+        self.create("lagged", "SELECT count(*) AS n, max(ms) AS ms FROM lags")
+        self.expire("lags", 1)
+        self.assertIn("view.discard.column.history", self.refuse("lagged", "SELECT count(*) AS n FROM lags"))
+        self.replace("lagged", "SELECT count(*) AS n FROM lags", DISCARD_COLUMNS)
+        self.assertEqual(self.current("lagged"), [(2,)])
+
+    def test_a_deduplication_gets_a_column(self):
+        self.send("hits", [row(id=1, n=1, page="a"), row(id=2, n=2, page="b")])
+        query = "SELECT id, {} FROM hits QUALIFY row_number() OVER (PARTITION BY id ORDER BY _timestamp) = 1"
+        self.create("unique_hits", query.format("n"))
+        self.expire("hits", 1)
+        self.replace("unique_hits", query.format("2 * n AS n"))
+        self.assertIn("view.discard.column.history", self.refuse("unique_hits", query.format("upper(page) AS page, n")))
+        self.replace("unique_hits", query.format("upper(page) AS page, n"), DISCARD_COLUMNS)
+        self.send("hits", [row(id=1, n=4, page="c"), row(id=3, n=8, page="d")])
+        self.expect("unique_hits", [(1, None, 1), (2, None, 2), (3, "D", 8)])
+
+    def test_a_number_in_quotes_is_a_number(self):
+        self.send("bills", [row(id=1, n=1), row(id=2, n=2)])
+        self.create("billed", "SELECT sum(n) AS n FROM bills")
+        self.create("staged_bills", "SELECT n FROM bills")
+        self.create("staged_sum", "SELECT sum(n) AS n FROM staged_bills")
+        self.expire("bills")
+        for records, total in [([row(id=3, n="7")], 10), ([row(id=4, n=""), row(id=5, n="0.5"), row(id=6, n=1)], 11.5)]:
+            self.send("bills", records)
+            self.expect("billed", [(total,)])
+            self.expect("staged_sum", [(total,)])
+        self.replace("billed", "SELECT sum(n) AS n, count(*) AS c FROM bills")
+        self.assertEqual(self.current("billed"), [(11.5, 6)])
+
+    def test_an_outer_join_widens_unless_it_has_forgotten_a_row(self):
+        self.send("paid", [row(id=1)])
+        for name, last in [("placed", row(id=3, n=4)), ("misplaced", row(id=None, n=4))]:
+            self.send(name, [row(id=1, n=1), row(id=2, n=2), last])
+            self.create(f"unpaid_{name}", f"SELECT o.id, o.n FROM {name} o LEFT JOIN paid p USING (id) WHERE p.id IS NULL "
+                                          "AND o._timestamp < now() - INTERVAL 1 MILLISECOND")
+            wait_until("both are late", lambda name=name: len(self.current(f"unpaid_{name}")) == 2)
+            self.expire(name)
+            self.send(name, [row(id=4, n=0.5)])
+        self.send("paid", [row(id=3)])
+        self.expect("unpaid_placed", [(2, Decimal("2.0")), (4, Decimal("0.5"))])
+        self.assertIn("view.discard.history", self.wait_for_state("unpaid_misplaced", "FAILED"))
+        self.assertEqual(self.current("unpaid_misplaced"), [(2, 2), (None, 4)])
+
+    def test_a_view_is_replaced_although_its_input_has_no_records(self):
+        self.send("drained", [row(n=1)])
+        self.create("drain", "SELECT sum(n) AS n FROM drained")
+        self.expire("drained")
+        self.replace("drain", "SELECT sum(n) + 1 AS n FROM drained")
+        self.assertEqual(self.current("drain"), [(2,)])
+        self.replace("drain", "SELECT sum(n) + 1 AS n FROM drained", "WITH ('view.discard.history' = 'true')")
+        self.assertEqual(self.current("drain"), [(None,)])
 
     def test_a_deleted_topic_is_written_again_from_the_state(self):
         self.send("spent", [row(n=1), row(n=2)])
@@ -143,7 +218,9 @@ class History(ViewTest):
         self.expire("clicks", 1)
         self.assertIn("would lose its history", self.refusal(
             "CREATE OR REPLACE MATERIALIZED VIEW clean AS SELECT page FROM clicks"))
-        self.assertIn("null there", self.replace("clean", "SELECT page, ms FROM clicks WHERE page <> 'bot'"))
+        wider = "SELECT page, ms FROM clicks WHERE page <> 'bot'"
+        self.assertIn("even where the input has its value", self.refuse("clean", wider))
+        self.assertIn("null there", self.replace("clean", wider, DISCARD_COLUMNS))
         self.send("clicks", [row(page="b", ms=16)])
         self.expect("report", [("A", 2), ("B", 2)])
         self.assertEqual(self.rows("FROM clean"), [("a", None), ("b", None), ("a", None), ("b", 16)])
@@ -187,9 +264,9 @@ class History(ViewTest):
         for name in ("top", "visited"):
             self.addCleanup(self.worker.ask, "DELETE", f"/connectors/{name}")
 
-        def run(verb):
-            return subprocess.run([os.environ["MOLDAU_BIN"], verb, folder], env=self.environment, capture_output=True,
-                                  text=True, timeout=120, check=False)
+        def run(verb, *options):
+            return subprocess.run([os.environ["MOLDAU_BIN"], verb, folder, *options], env=self.environment,
+                                  capture_output=True, text=True, timeout=120, check=False)
 
         for factor in (1, 2):
             (folder / "views.sql").write_text(script.format(factor))
@@ -198,6 +275,8 @@ class History(ViewTest):
             self.assertEqual(applied.returncode, 0, applied.stderr)
             self.expect("top", [(factor,)])
         self.assertNotIn("visited", run("diff").stdout)
+        (folder / "views.sql").write_text(script[:script.index("CREATE OR")])
+        self.assertIn("'top' reads 'visited'", run("apply", "--prune", "connector:visited").stderr)
         (folder / "views.sql").write_text(script.format(2) + "; SET TimeZone = 'Asia/Tokyo'")
         self.assertRegex(run("apply").stderr, "views.sql: .*SET TimeZone")
 

@@ -309,6 +309,21 @@ class Inputs(ViewTest):
         self.expect("current", [(3, 8)])
         self.assertEqual(self.rows("SELECT id FROM captured"), [(3,)])
 
+    def test_a_query_that_a_captured_table_cannot_answer_names_the_remedy(self):
+        self.send("audit", [event(None, "c", who="ann", n=1)])
+        self.send("people", [event(1, "c", id=1, name="ann")])
+        for query, remedy in [("SELECT who, sum(n) AS n FROM audit GROUP BY who", "give it a primary key"),
+                              ("SELECT id, name FROM people GROUP BY id", "any_value(name) AS name"),
+                              ("SELECT id, tier FROM people", "change one row"),
+                              ("FROM shop.public.refunds", "insert a row and delete it again")]:
+            self.assertIn(remedy, self.refusal(f"CREATE MATERIALIZED VIEW unanswered AS {query}"))
+        self.assertNotIn("unanswered", self.topics())
+        self.create("people_by_id", "SELECT id, any_value(name) AS name FROM people GROUP BY id")
+        self.assertEqual(self.changes("people_by_id"), [({"id": 1}, {"id": 1, "name": "ann"})])
+        self.send("refunds", [event(1, "c", id=1, amount=5), event(1, "d"), tombstone('{"id": 1}')])
+        self.create("refunded", "SELECT sum(amount) AS amount FROM refunds")
+        self.assertEqual(self.current("refunded"), [(None,)])
+
     def test_a_view_that_reads_events_by_name_keeps_that_meaning(self):
         self.send("named", [event(1, "c", id=1, n=1), event(1, "u", id=1, n=2)])
         query = "SELECT sum(n) AS n, count(_operation) AS events FROM named"

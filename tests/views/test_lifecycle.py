@@ -182,6 +182,9 @@ class Lifecycle(ViewTest):
         wait_until("both read the renamed column",
                    lambda: (self.current("upper1"), self.current("upper2")) == ([(8,)], [(4,)]),
                    details=lambda: (self.task("upper1"), self.task("upper2")))
+        refused = self.apply("lower1", query.format(""), readers)
+        self.assertNotEqual(refused.returncode, 0)
+        self.assertRegex(refused.stderr, "'upper1' reads the column \"?top")
 
     def test_pruning_keeps_the_topics_of_a_view_that_no_file_has(self):
         self.send("feed", [row(n=1)])
@@ -269,13 +272,14 @@ class Lifecycle(ViewTest):
         self.send("wide", [row(id=2, n=6, coupon="x")])
         self.expect("filtered", [(1, 5), (2, 6)])
         self.send("wide", [row(id=3, n=6.5)])
-        self.expect("filtered", [(1, 5), (2, 6), (3, Decimal("6.5"), None)])
+        self.expect("filtered", [(1, 5), (2, 6), (3, Decimal("6.5"))])
         self.send("wide", [row(id=4, n=7, more=1)])
         note = self.sql(f"CREATE OR REPLACE MATERIALIZED VIEW filtered AS {query}")[1]
-        self.replace("filtered", query, re.search(r"gives \"?more\"? BIGINT; (WITH \(.*\))", note)[1])
+        self.replace("filtered", query, re.search(r"gives .*more\"? BIGINT; (WITH \(.*\))", note)[1])
         self.send("wide", [row(id=5, n=7, more=2)])
         wait_until("the view has read it", lambda: len(self.current("filtered")) == 5)
-        self.assertEqual(self.rows("SELECT id, more FROM filtered"), [(1, None), (2, None), (3, None), (4, None), (5, 2)])
+        self.assertEqual(self.rows("SELECT id, coupon, more FROM filtered"),
+                         [(1, None, None), (2, "x", None), (3, None, None), (4, None, 1), (5, None, 2)])
 
     def test_another_producers_records_are_corrected_or_reported(self):
         self.send("own", [row(k="a", n=1), row(k="b", n=2)])

@@ -162,11 +162,17 @@ class Statements(ViewTest):
         self.create("below", "SELECT k, sum(v) AS s FROM parts GROUP BY ALL", "CREATE OR REPLACE")
         config = self.worker.ask("GET", "/connectors/below/config").json
         self.worker.ask("PUT", "/connectors/below/config", config | {"view.query": renamed})
-        self.assertIn("no longer has the column", self.wait_for_state("above", "FAILED"))
+        wait_until("the reader says why it waits", lambda: "no longer has the column" in self.shown("above")["message"])
         self.assertEqual(self.current("above"), [(3,)])
+        self.worker.ask("PUT", "/connectors/below/config", config)
+        self.send("parts", [row(k="a", v=8)])
+        self.expect("above", [(11,)])
+        self.assertEqual([value["t"] for _, value in self.changes("above")], [3, 11])
+        self.worker.ask("PUT", "/connectors/below/config", config | {"view.query": renamed})
+        wait_until("the column is renamed", lambda: "total" in self.changes("below")[-1][1])
         self.create("above", "SELECT sum(total) AS t FROM below", "CREATE OR REPLACE")
         self.send("parts", [row(k="c", v=4)])
-        self.expect("above", [(7,)])
+        self.expect("above", [(15,)])
         self.expect("beside", [(3,)])
 
     def test_a_file_is_refused_with_the_way_to_load_it(self):

@@ -401,10 +401,20 @@ class postgres_stream final : public change_reader, private change_position {
     for (std::size_t i = 0; i < std::min(columns.size(), message_.new_row.size()); ++i) {
       const field_type& type = columns[i].converter.type();
       const tuple_cell& cell = message_.new_row[i];
-      if (type.labels.empty() || type.is_array || cell.held != tuple_cell::state::text) continue;
-      if (std::ranges::contains(type.labels, cell.text)) continue;
-      // The catalog lacks a label that has been renamed since.
-      if (!sought_labels_.emplace(table.described.oid, i, cell.text).second) continue;
+      if (type.labels.empty() || cell.held != tuple_cell::state::text) continue;
+      const auto is_new = [&](std::string_view label) {
+        // The catalog lacks a label that has been renamed since, so each is sought once.
+        return !std::ranges::contains(type.labels, label) &&
+               sought_labels_.emplace(table.described.oid, i, label).second;
+      };
+      if (type.is_array) {
+        const value list = from_postgres_text(cell.text, columns[i].converter, table.forms[i]).value_or(value());
+        if (std::ranges::none_of(list.items(),
+                                 [&](const value& item) { return !item.is_null() && is_new(item.text()); }))
+          continue;
+      } else if (!is_new(cell.text)) {
+        continue;
+      }
       message_.described = table.described;
       return handle_relation();
     }

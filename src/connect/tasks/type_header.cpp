@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "core/values/copy_marks.hpp"
+#include "core/values/field_path.hpp"
 #include "core/values/inferred_types.hpp"
 #include "core/values/json.hpp"
 #include "core/values/logical_types.hpp"
@@ -97,6 +98,19 @@ value describe_source_type(const schema& type, bool has_iso_times) {
   return value::map(fields);
 }
 
+/// For each enum of the row, and each array of one: its labels in their order, by which SQL ranks it.
+std::vector<value::entry> describe_enums(const schema& content) {
+  std::vector<value::entry> out;
+  const schema row = content.name().ends_with(envelope_suffix) ? values::find_field_type(content, "after") : content;
+  for (std::size_t i = 0; row && i < row.field_count(); ++i) {
+    schema type = row.field_type(i);
+    if (type && type.type() == schema_type::array) type = type.items();
+    if (type && type.name() == "io.debezium.data.Enum")
+      out.emplace_back(row.field_name(i), type.parameter("allowed").value_or(""));
+  }
+  return out;
+}
+
 /// Transforms and sinks know change events and captured rows by the names of their schemas.
 schema parse_value_type(const value& described, std::string_view name) {
   if (described.kind() != value_kind::map) return {};
@@ -131,7 +145,10 @@ std::string_view type_header_writer::describe(const schema& key, const schema& c
     parts.emplace_back("inferred", true);
   if (is_structure(key) && !key.name().empty()) parts.emplace_back("key_name", key.name());
   if (is_structure(key)) parts.emplace_back("key", describe_source_type(key, has_iso_times));
-  if (is_structure(content)) parts.emplace_back("value", describe_source_type(content, has_iso_times));
+  if (is_structure(content)) {
+    parts.emplace_back("value", describe_source_type(content, has_iso_times));
+    if (const auto enums = describe_enums(content); !enums.empty()) parts.emplace_back("enums", value::map(enums));
+  }
   if (known_.size() >= known_type_headers_max) known_.clear();
   described_pair& made = known_[{key.raw(), content.raw()}];
   made = {key, content, parts.empty() ? std::string() : values::to_json(value::map(parts))};

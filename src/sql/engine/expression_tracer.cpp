@@ -9,7 +9,7 @@
 #include "sql/engine/planning_types.hpp"
 #include "sql/engine/source_type_rules.hpp"
 #include "sql/engine/value_rules.hpp"
-#include "sql/query/enum_labels.hpp"
+#include "sql/query/enum_lists.hpp"
 #include "sql/query/source_types.hpp"
 
 namespace moldau::sql::duck {
@@ -121,6 +121,9 @@ shared_type find_result_type(const tree& call, const std::vector<traced_value>& 
                                : arguments.size() == 3 && (name.starts_with("arg") || name.ends_with("_by"));
     return has_count ? list_of(first) : first.type;
   }
+  const bool joins_lists =
+      name == "||" || name == "list_concat" || name == "list_cat" || name == "array_concat" || name == "array_cat";
+  if (joins_lists && first.type && !item_enum_type_of(*first.type).empty()) return merge_values(arguments).type;
   if (name == "greatest" || name == "least") return merge_values(arguments).type;
   if (name == "list" || name == "array_agg") return list_of(first);
   if (name == "list_value" || name == "unpivot_list") return list_of(merge_values(arguments));
@@ -180,6 +183,27 @@ shared_type merge_enums(const std::vector<traced_value>& values, const shared_ty
   return make_type(std::move(out));
 }
 
+bool is_empty_list(const tree& expression) {
+  if (expression["class"].text() == "CAST") return is_empty_list(expression["child"]);
+  return expression["function_name"].text() == "list_value" && expression["arguments"].items().empty();
+}
+
+/// As `merge_enums`, for lists of enums.
+shared_type merge_enum_lists(const std::vector<traced_value>& values, const shared_type& merged) {
+  if (!merged || merged->kind != type_kind::list) return merged;
+  std::string type;
+  bool has_other_text = false;
+  for (const traced_value& value : values) {
+    const std::string_view own = value.type ? item_enum_type_of(*value.type) : "";
+    type = merge_enum_types(type, own);
+    has_other_text = has_other_text || (own.empty() && !value.is_null && !is_empty_list(value.expression));
+  }
+  if (type.empty()) return merged;
+  column out = *merged;
+  set_enum_type(item_or_self(out), has_other_text ? "" : type);
+  return make_type(std::move(out));
+}
+
 }  // namespace
 
 traced_value merge_values(const std::vector<traced_value>& values) {
@@ -194,7 +218,7 @@ traced_value merge_values(const std::vector<traced_value>& values) {
     out.is_double = out.is_double || has_doubles(value);
     out.is_record_value = out.is_record_value || value.is_record_value;
   }
-  out.type = with_source_type(merge_enums(values, out.type), merge_source_types(values));
+  out.type = with_source_type(merge_enum_lists(values, merge_enums(values, out.type)), merge_source_types(values));
   return out;
 }
 
@@ -291,6 +315,8 @@ traced_value expression_tracer::trace_marker(const marker& found) {
   if (found.name == number_marker) return out;
   if (found.name == enum_marker) {
     notes_.is_changed = true;
+    if (const std::string_view of_items = out.type ? item_enum_type_of(*out.type) : ""; !of_items.empty())
+      return {syntax_.make(quote_text(fmt::format("{}[]", of_items)))};
     const std::string_view labels = find_enum_type(out);
     return {syntax_.make(quote_text(labels.empty() ? find_source_type(out) : labels))};
   }

@@ -8,7 +8,7 @@
 
 #include "sql/engine/source_type_rules.hpp"
 #include "sql/engine/value_rules.hpp"
-#include "sql/query/enum_labels.hpp"
+#include "sql/query/enum_lists.hpp"
 
 namespace moldau::sql::duck {
 namespace {
@@ -52,6 +52,16 @@ bool is_local_date(std::string_view text) {
 tree with_function(const tree& call, const std::string& name) {
   return with(with(call, "function_name", name), "qualified_name",
               tree::map({{"path", tree::array({"system", "main", name})}}));
+}
+
+/// Empty unless the value is a list of an enum.
+std::string_view find_item_enum_type(const traced_value& value) {
+  return value.type ? item_enum_type_of(*value.type) : "";
+}
+
+tree enum_list_key(syntax_trees& syntax, const tree& list, std::string_view type) {
+  return syntax.make("list_transform($1, lambda moldau_label: $2)",
+                     {list, enum_key(syntax, syntax.make("moldau_label"), type)});
 }
 
 }  // namespace
@@ -144,6 +154,8 @@ tree fallback_rules::to_time(const traced_value& text) {
 
 std::optional<tree> fallback_rules::sort_key(const traced_value& value) {
   if (const auto type = find_enum_type(value); !type.empty()) return enum_key(syntax_, value.expression, type);
+  if (const auto type = find_item_enum_type(value); !type.empty())
+    return enum_list_key(syntax_, value.expression, type);
   if (ranks_as_number(value)) return syntax_.make("moldau_scalar_key(nullif($1, ''))", {value.expression});
   if (has_amounts(value)) return amount_key(syntax_, value.expression, value);
   if (is_extracted(value)) return syntax_.make("moldau_text_key($1)", {value.expression});
@@ -205,7 +217,12 @@ fallback_rules::operands fallback_rules::compare_rows(const traced_value& row, c
 
 fallback_rules::operands fallback_rules::compare_enum(const traced_value& label, const traced_value& other,
                                                       bool is_order) {
-  if (!is_order || find_enum_type(label).empty() || other.is_null) return std::nullopt;
+  if (!is_order || other.is_null) return std::nullopt;
+  if (!find_item_enum_type(label).empty()) {
+    const std::string type = merge_enum_types(find_item_enum_type(label), find_item_enum_type(other));
+    return std::pair(enum_list_key(syntax_, label.expression, type), enum_list_key(syntax_, other.expression, type));
+  }
+  if (find_enum_type(label).empty()) return std::nullopt;
   const std::string type = merge_enum_types(find_enum_type(label), find_enum_type(other));
   if (const std::string_view literal = string_literal(other.expression).text(); !fits_enum(type, literal))
     throw error{errc::invalid_request, fmt::format("{}{}", quote_text(literal), unknown_label_text)};
@@ -517,7 +534,7 @@ void fallback_rules::check_ranking(std::string_view function, const traced_value
   if (!find_enum_type(value).empty()) {
     throw error{errc::invalid_request,
                 fmt::format("{} can't follow the order of an enum; use ORDER BY, as in list(status ORDER BY status), "
-                            "or cast the column to VARCHAR",
+                            "after unnest for an array, or cast the column to VARCHAR or VARCHAR[]",
                             function)};
   }
   if (value.type->number_scale && (function == "median" || is_numeric(value.type->content)))

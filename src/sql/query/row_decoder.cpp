@@ -10,7 +10,7 @@
 #include "core/values/json.hpp"
 #include "core/values/logical_types.hpp"
 #include "core/values/placeholder.hpp"
-#include "sql/query/enum_labels.hpp"
+#include "sql/query/enum_lists.hpp"
 #include "sql/query/latest_offsets.hpp"
 
 namespace moldau::sql {
@@ -100,13 +100,31 @@ records::cell find_earlier_cell(const earlier_values* from, std::size_t place) {
   return {.kind = kept.kind, .type = kept.type ? &kept.type : nullptr, .value = kept.value, .text = kept.text};
 }
 
-/// Whether the value is a label that its enum has got since the sample.
-bool is_new_label(const records::cell& from, const column& wanted) {
-  if (!wanted.default_value.schema) return false;
-  const std::string_view type = enum_type_of(wanted);
+/// Whether the value, or one of its items, is a label that its enum has got since the sample.
+bool has_new_label(const records::cell& from, const column& wanted) {
+  if (!item_or_self(wanted).default_value.schema) return false;
+  const std::string_view type = wanted.kind == type_kind::list ? item_enum_type_of(wanted) : enum_type_of(wanted);
   if (type.empty()) return false;
   if (from.kind == records::cell_kind::text) return !fits_enum(type, from.text);
-  return from.kind == records::cell_kind::value && !fits_enum(type, from.value.text());
+  if (from.kind != records::cell_kind::value && from.kind != records::cell_kind::json) return false;
+  const connect::value content =
+      from.kind == records::cell_kind::value ? from.value : values::parse_json(from.text).value_or(connect::value());
+  const auto is_new = [&](const connect::value& label) { return !fits_enum(type, label.text()); };
+  return is_new(content) || std::ranges::any_of(content.items(), is_new);
+}
+
+/// A view's column of numbers has `text_content::numbers` once it has met one in quotes. An empty text is a missing
+/// one.
+bool append_quoted_number(const records::cell& from, column_buffer& to) {
+  const bool is_text = from.kind == records::cell_kind::text ||
+                       (from.kind == records::cell_kind::value && from.value.kind() == connect::value_kind::string);
+  if (!is_text || to.type().content != text_content::numbers) return false;
+  const std::string_view text = from.kind == records::cell_kind::text ? from.text : from.value.text();
+  if (text.empty()) return to.append({}, connect::value());
+  text_census census;
+  census.add(text);
+  const auto number = values::parse_json(text, values::json_fractions::decimal);
+  return census.plain_scale() && number && to.append({}, *number);
 }
 
 /// Whether the row is older than its column, and has a value that the table may not have.
@@ -269,13 +287,14 @@ result<void> row_decoder::append_row(partition_id partition, const record_view& 
           backfilled_columns_.insert(to.type().name);
         if (is_from_dropped_column(cell, to.type(), record)) reused_columns_.insert(to.type().name);
       }
-      if (is_new_label(cell, to.type())) {
-        return refuse_misfit(fmt::format("{} is a new label of the enum in the column {}", shorten(describe_cell(cell)),
-                                         quote_name(to.type().name)));
+      if (has_new_label(cell, to.type())) {
+        return refuse_misfit(fmt::format("{} {} a new label of the enum in the column {}", shorten(describe_cell(cell)),
+                                         to.type().kind == type_kind::list ? "has" : "is", quote_name(to.type().name)));
       }
       const connect::typed_value& fallback = to.type().default_value;
       const bool is_default = has_defaults && cell.kind == records::cell_kind::missing;
-      if (!(is_default ? to.append(fallback.schema, fallback.value) : to.append(cell))) {
+      if (!(is_default ? to.append(fallback.schema, fallback.value) : to.append(cell)) &&
+          !append_quoted_number(cell, to)) {
         const std::string what = describe_misfit(describe_cell(cell), to.type());
         if (to.type().is_declared)
           return fail(errc::invalid_record, what + "; declare a wider type, such as VARCHAR or JSON");

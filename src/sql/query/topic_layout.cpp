@@ -4,14 +4,12 @@
 
 #include <algorithm>
 #include <array>
-#include <map>
-#include <ranges>
 #include <set>
 
 #include "core/values/change_event.hpp"
 #include "core/values/field_path.hpp"
 #include "moldau/connect/utf8.hpp"
-#include "sql/query/enum_labels.hpp"
+#include "sql/query/enum_census.hpp"
 #include "sql/query/inference.hpp"
 #include "sql/query/latest_rules.hpp"
 #include "sql/query/partition_reader.hpp"
@@ -72,65 +70,6 @@ struct seen_forms {
     if (one.form == records::form::avro || one.form == records::form::protobuf) versioned_ids.insert(*one.schema_id);
   }
   [[nodiscard]] column raw_column() const { return {.kind = has_bytes ? type_kind::bytes : type_kind::text}; }
-};
-
-/// The enums among the fields of the sampled rows.
-class enum_census {
- public:
-  /// An event that a transform has flattened names its database only in a header.
-  void note_headers(std::span<const header_view> headers) {
-    has_postgres_header_ = std::ranges::any_of(headers, [](const header_view& one) {
-      return one.key == "__debezium.context.connectorName" && one.value && as_text(*one.value).contains("postgresql");
-    });
-  }
-
-  /// MySQL compares its enums as text, so only PostgreSQL's count, and those that a view passes on.
-  void add(const connect::value& row, bool is_from_postgres) {
-    for (std::size_t i = 0; i < row.items().size(); ++i) {
-      const connect::schema field = row.type().field_type(i);
-      if (!field) continue;
-      const bool is_captured = (is_from_postgres || has_postgres_header_) && field.name() == "io.debezium.data.Enum";
-      const std::string_view described = is_captured ? field.parameter("allowed").value_or("") : enum_type_of(field);
-      if (described.empty()) continue;
-      seen_enum& seen = enums_[std::string(row.type().field_name(i))];
-      if (described != seen.last_described) {
-        seen.last_described = described;
-        seen.type = merge_enum_types(is_captured ? read_allowed(described) : std::string(described), seen.type);
-      }
-      const std::string_view label = row.items()[i].text();
-      if (is_captured && label.contains(',') && !fits_enum(seen.type, label))
-        seen.type = merge_enum_types(seen.type, read_allowed(described, label));
-      seen.is_complete = seen.is_complete && fits_enum(seen.type, label);
-    }
-  }
-
-  void describe(column& field) const {
-    const auto found = enums_.find(field.field);
-    if (found != enums_.end() && found->second.is_complete) set_enum_type(field, found->second.type);
-  }
-
- private:
-  struct seen_enum {
-    std::string type;
-    std::string last_described;
-    bool is_complete = true;
-  };
-
-  /// The list doesn't escape its commas, so only a value such as `whole` shows that some parts are one label.
-  static std::string read_allowed(std::string_view list, std::string_view whole = {}) {
-    std::vector<std::string> labels;
-    for (const auto part : std::views::split(list, ',')) {
-      const std::string_view rest(part.begin(), list.end());
-      if (!whole.empty() && rest.starts_with(whole) && (rest == whole || rest[whole.size()] == ','))
-        labels.emplace_back(std::exchange(whole, {}));
-      if (std::string label(part.begin(), part.end()); !std::ranges::contains(labels, label))
-        labels.push_back(std::move(label));
-    }
-    return write_enum_type(labels);
-  }
-
-  std::map<std::string, seen_enum> enums_;
-  bool has_postgres_header_ = false;
 };
 
 /// The topic's subject may have another name, or be forbidden. Returns whether the sampled records are affected.

@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-#include "sql/query/enum_labels.hpp"
+#include "sql/query/enum_lists.hpp"
 #include "sql/query/inference.hpp"
 #include "sql/query/source_types.hpp"
 #include "sql/records/view_header.hpp"
@@ -38,9 +38,10 @@ result<topic_table::definition> resolve_view(topic_table::definition topic, clie
   column fields = row.to_column();
   for (std::size_t i = 0; i < fields.children.size(); ++i) {
     column& field = fields.children[i];
-    set_enum_type(field, enum_type_of(types->value.field_type(i)));
+    const connect::schema type = types->value.field_type(i);
+    set_enum_type(item_or_self(field), enum_type_of(field.kind == type_kind::list ? type.items() : type));
     // The sample has no source type if a value doesn't fit it.
-    const std::string_view source_type = read_source_type(types->value.field_type(i));
+    const std::string_view source_type = read_source_type(type);
     const auto seen = std::ranges::find(sampled.fields(), field.field, &column::field);
     if (seen == sampled.fields().end() || source_type_of(*seen) == source_type) set_source_type(field, source_type);
   }

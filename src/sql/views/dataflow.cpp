@@ -149,7 +149,7 @@ struct dataflow::parts {
     };
     const auto feed = [&](std::size_t input, std::string_view row, std::int64_t weight) {
       converters.try_emplace(input, *engine, old_setup.input(input).types, setup.input(input).types,
-                             setup.self().key_count);
+                             setup.self().key_count, how.cells);
       fed[input].add(row, weight);
       if (fed[input].size() >= fed_rows_max) flush();
     };

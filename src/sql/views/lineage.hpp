@@ -23,4 +23,8 @@ struct lineage {
 [[nodiscard]] std::optional<lineage> trace_lineage(std::span<const node> nodes, std::size_t index,
                                                    std::span<const std::vector<std::string>> input_columns);
 
+/// Whether a null in this cell of the node makes every value of the result null that depends on it, and decides nothing
+/// else. Only then can a null stand for an unknown value: `coalesce(sum(n), 0)` would make one up.
+[[nodiscard]] bool passes_null(std::span<const node> nodes, std::size_t index, std::size_t cell);
+
 }  // namespace moldau::views

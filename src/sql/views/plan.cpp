@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-#include "sql/query/enum_labels.hpp"
+#include "sql/query/enum_lists.hpp"
 #include "sql/query/error_text.hpp"
 #include "sql/query/names.hpp"
 #include "sql/query/source_types.hpp"
@@ -158,7 +158,7 @@ std::vector<std::string> find_declared_types(sql::engine& engine, const sql_synt
   std::vector<std::string> out;
   const auto has_any = [](const bound_input& input) {
     return std::ranges::any_of(input.table->columns(), [](const sql::column& one) {
-      return !sql::enum_type_of(one).empty() || !sql::source_type_of(one).empty();
+      return !sql::enum_type_of(sql::item_or_self(one)).empty() || !sql::source_type_of(one).empty();
     });
   };
   if (std::ranges::any_of(inputs, has_any)) {
@@ -185,7 +185,7 @@ std::vector<std::string> find_declared_types(sql::engine& engine, const sql_synt
 
 /// The column's type in the plan. `declared` is from `find_declared_types`.
 std::string add_declared_type(const std::string& type, const std::string& declared) {
-  if (sql::is_enum_type(declared)) return type == "VARCHAR" ? declared : type;
+  if (sql::is_enum_type(declared)) return type == sql::enum_storage_type(declared) ? declared : type;
   // The header has no names for these two.
   if (type == "UUID" || type == "SMALLINT") return sql::with_source_comment(type, type);
   const bool is_whole = type == "BIGINT" || type == "HUGEINT" || type == "DECIMAL(38,0)";

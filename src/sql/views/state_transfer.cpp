@@ -32,10 +32,18 @@ class transfer_planner {
       if (!is_complete) return std::nullopt;
       is_complete_.push_back(*is_complete);
     }
-    return is_complete_.back() ? std::optional(std::move(out_)) : std::nullopt;
+    out_.needs_row_count = !is_complete_.back() && is_same_query_ && ends_with_imported_join();
+    return is_complete_.back() || out_.needs_row_count ? std::optional(std::move(out_)) : std::nullopt;
   }
 
  private:
+  [[nodiscard]] bool ends_with_imported_join() const {
+    std::size_t index = new_nodes_.size() - 1;
+    while (new_nodes_[index].kind == node_kind::map || new_nodes_[index].kind == node_kind::pick)
+      index = new_nodes_[index].inputs[0];
+    return new_nodes_[index].kind == node_kind::join && out_.nodes.contains(index);
+  }
+
   /// Returns whether the node gives all of its rows again during the transfer; nothing if it can't get its state.
   std::optional<bool> add_node(std::size_t index) {
     const node& one = new_nodes_[index];
@@ -153,26 +161,51 @@ class transfer_planner {
            });
   }
 
-  /// Finds an aggregate of the same rows with the same groups.
+  /// Finds an aggregate or a `top` of the same rows with the same groups.
   bool match_by_lineage(std::size_t index, node_transfer& how) {
     const node& now = new_nodes_[index];
     const auto wanted = trace_lineage(new_nodes_, now.inputs[0], after_.input_columns);
-    if (now.kind != node_kind::aggregate || !wanted) return false;
+    if ((now.kind != node_kind::aggregate && now.kind != node_kind::top) || !wanted) return false;
     for (how.source = 0; how.source < old_nodes_.size(); ++how.source) {
       const node& old = old_nodes_[how.source];
-      if (old.kind != node_kind::aggregate || old.key_count != now.key_count) continue;
+      if (old.kind != now.kind || old.key_count != now.key_count) continue;
       const auto known = trace_lineage(old_nodes_, old.inputs[0], before_.input_columns);
       if (known && known->rows == wanted->rows &&
           std::ranges::equal(std::span(known->cells).first(now.key_count),
                              std::span(wanted->cells).first(now.key_count)) &&
-          match_calls(old, *known, now, *wanted, how)) {
+          (now.kind == node_kind::top ? match_cells(old, *known, index, *wanted, how)
+                                      : match_calls(old, *known, index, *wanted, how))) {
         return true;
       }
     }
     return false;
   }
 
-  bool match_calls(const node& old, const lineage& known, const node& now, const lineage& wanted, node_transfer& how) {
+  bool match_cells(const node& old, const lineage& known, std::size_t index, const lineage& wanted,
+                   node_transfer& how) {
+    const node& now = new_nodes_[index];
+    const auto is_same_order = [&](const sort_column& a, const sort_column& b) {
+      return a.is_descending == b.is_descending && a.has_nulls_first == b.has_nulls_first &&
+             known.cells.at(old.key_count + a.column) == wanted.cells.at(now.key_count + b.column);
+    };
+    if (old.offset != now.offset || old.limit != now.limit || old.rank != now.rank ||
+        !std::ranges::equal(old.order, now.order, is_same_order))
+      return false;
+    how.cells.clear();
+    bool has_unknown = false;
+    for (const std::string& cell : wanted.cells) {
+      const auto found = std::ranges::find(known.cells, cell);
+      if (found == known.cells.end() && !passes_null(new_nodes_, index, how.cells.size() - now.key_count)) return false;
+      has_unknown |= found == known.cells.end();
+      how.cells.push_back(static_cast<std::size_t>(found - known.cells.begin()));
+    }
+    out_.has_unknown_cells |= has_unknown;
+    return true;
+  }
+
+  bool match_calls(const node& old, const lineage& known, std::size_t index, const lineage& wanted,
+                   node_transfer& how) {
+    const node& now = new_nodes_[index];
     const auto is_same_cell = [&](std::size_t a, std::size_t b) {
       return known.cells.at(old.key_count + a) == wanted.cells.at(now.key_count + b);
     };
@@ -193,7 +226,9 @@ class transfer_planner {
       const auto found = std::ranges::find_if(old.calls, [&](const auto& one) { return has_value(one, call); });
       how.calls.emplace_back();
       if (found != old.calls.end()) how.calls.back() = static_cast<std::size_t>(found - old.calls.begin());
-      has_unknown |= found == old.calls.end() && call.kind != call_kind::count_rows;
+      if (found != old.calls.end() || call.kind == call_kind::count_rows) continue;
+      if (!passes_null(new_nodes_, index, now.key_count + how.calls.size() - 1)) return false;
+      has_unknown = true;
     }
     // An aggregate that takes the place of another would turn a history into nulls.
     const auto is_kept = [&](const aggregate_call& one) {

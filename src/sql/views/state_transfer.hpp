@@ -17,7 +17,7 @@ struct node_transfer {
   std::size_t source = 0;
   /// For each input: whether its rows come from that node's state, because the new input can't give them again.
   std::vector<bool> is_stored = {};
-  /// For `latest` and `lookup`: the earlier place of each cell.
+  /// For `latest`, `lookup` and the input of `top`: the earlier place of each cell. One beyond the last gives null.
   std::vector<std::size_t> cells = {};
   /// For an aggregate: the earlier call that has each call's value. Without one, only a count of rows is known.
   std::vector<std::optional<std::size_t>> calls = {};
@@ -28,6 +28,11 @@ struct state_transfer {
   std::map<std::size_t, node_transfer> nodes = {};
   /// Whether an added aggregate is null for the groups that exist already.
   bool has_unknown_values = false;
+  /// Whether an added column is null in the rows that a `top` has kept.
+  bool has_unknown_cells = false;
+  /// The result's rows come from a join, which has forgotten any row with a null key. So the transfer is right only if
+  /// it gives as many rows as the earlier plan had. The caller must check that.
+  bool needs_row_count = false;
 };
 
 struct named_plan {

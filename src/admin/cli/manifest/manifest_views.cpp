@@ -61,13 +61,26 @@ result<std::string> convert_view_script(std::string_view text) {
 result<std::vector<std::string>> check_changed_views(const context& in, client::admin& admin,
                                                      const manifest::change_set& changes) {
   std::vector<std::string> refusals;
+  std::set<std::string> changed_views;
+  for (const auto& [name, change] : changes.connectors) {
+    if (is_complete_view(change)) changed_views.insert(change.config->at("view.name"));
+  }
+  changed_views.insert_range(changes.deleted_connectors);
+  for (const std::string& name : changes.deleted_connectors) {
+    sql::read_options reading;
+    MOLDAU_TRY_ASSIGN(reading.consumer.client, in.client_options());
+    const auto done = views::check_view_deletion(reading, admin, name, changed_views);
+    if (!done && done.error().code == errc::invalid_request)
+      refusals.push_back(fmt::format("connector {}: {}", name, done.error().message));
+  }
   for (const auto& [name, change] : changes.connectors) {
     if (!is_complete_view(change)) continue;
     sql::read_options reading;
     MOLDAU_TRY_ASSIGN(reading.consumer.client, in.client_options());
     MOLDAU_TRY_ASSIGN(reading.registry, open_registry_if_set(in));
-    const auto done = views::check_view_config(reading, admin, *change.config, io::wall_ms(),
-                                               changes_view_input(changes, name, change.config->at("view.query")));
+    const auto done =
+        views::check_view_config(reading, admin, *change.config, io::wall_ms(),
+                                 changes_view_input(changes, name, change.config->at("view.query")), changed_views);
     if (done) continue;
     if (done.error().code == errc::invalid_request) {
       refusals.push_back(fmt::format("connector {}: {}", name, done.error().message));

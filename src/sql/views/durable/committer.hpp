@@ -48,6 +48,8 @@ class committer final : public destination {
   [[nodiscard]] result<void> begin(bool has_new_definition);
   /// Fails if one of the view's two topics has been deleted.
   [[nodiscard]] result<void> check_own_topics();
+  /// The changelog's offset after the last commit of this process; nothing before the first.
+  [[nodiscard]] std::optional<offset> position() const { return position_; }
   /// Saves the store if it has no uncommitted change.
   [[nodiscard]] result<void> finish();
 
@@ -131,7 +133,6 @@ class committer final : public destination {
   /// The end of the last commit's marker in the result's topic. Other producers' records don't make it wrong.
   offset published_end_{0};
   std::optional<client::transaction> transaction_;
-  /// The changelog's offset after the last commit of this process.
   std::optional<offset> position_;
   /// As in `progress`. The end includes the open transaction's records and marker.
   offset result_end_;

@@ -17,7 +17,7 @@ namespace {
 constexpr std::int64_t settings_check_interval_ms = 60'000;
 constexpr std::int64_t input_check_interval_ms = 3000;
 /// For the checks of a view that commits nothing.
-constexpr std::int64_t quiet_upkeep_interval_ms = 5000;
+constexpr std::int64_t quiet_upkeep_interval_ms = 10'000;
 /// Compaction leaves the active segment alone, so it hasn't yet removed the row that a record of this age overwrote.
 constexpr std::int64_t uncompacted_age_ms = 600'000;
 

@@ -32,6 +32,7 @@ struct durable_options {
   std::int64_t revision = 0;
   /// See `view_request`.
   std::int64_t discarded_ms = 0;
+  std::int64_t discarded_columns_ms = 0;
   /// The same in all processes that one run of a task starts.
   std::string owner = {};
   /// Whether one of them has reported `is_owner`. The view is then not taken back from another owner.

@@ -45,7 +45,14 @@ result<void> local_store::restore(sql::read_context& context, const changelog& f
     // A checkpoint is followed by its transaction's marker, and by the new owner's progress with its marker.
     const bool may_lack_tombstones =
         position + 3 < unread.end && in_sync_ms - saved->in_sync_ms > from.tombstone_retention_ms;
-    if (saved->changelog_id == from.id && position >= unread.begin && position <= unread.end && !may_lack_tombstones) {
+    bool is_usable =
+        saved->changelog_id == from.id && position >= unread.begin && position <= unread.end && !may_lack_tombstones;
+    if (is_usable && from.find_later_record) {
+      // After a broker's restore, new records take the offsets of the lost commits that this copy has.
+      MOLDAU_TRY_ASSIGN(const offset later, from.find_later_record(saved->in_sync_ms));
+      is_usable = later >= position;
+    }
+    if (is_usable) {
       unread.begin = position;
       in_sync_ms = saved->in_sync_ms;
     } else {

@@ -25,6 +25,8 @@ class local_store {
     sql::offset_range range;
     topic_id id;
     std::int64_t tombstone_retention_ms = 0;
+    /// Returns the offset of the first record that was written after this time, or else the end. It may be empty.
+    std::function<result<offset>(std::int64_t time_ms)> find_later_record = {};
   };
 
   explicit local_store(options chosen) : options_(std::move(chosen)) {}

@@ -1,9 +1,10 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <unordered_set>
 #include <utility>
 
-#include "sql/query/enum_labels.hpp"
+#include "sql/query/enum_lists.hpp"
 #include "sql/query/partition_reader.hpp"
 #include "sql/query/source_types.hpp"
 #include "sql/query/view_table.hpp"
@@ -15,7 +16,9 @@
 #include "sql/views/runner/copied_topics.hpp"
 #include "sql/views/runner/input_cuts.hpp"
 #include "sql/views/runner/replacement.hpp"
+#include "sql/views/runner/step_decoder.hpp"
 #include "sql/views/runner/value_kinds.hpp"
+#include "sql/views/runner/wider_types.hpp"
 
 namespace moldau::views {
 namespace {
@@ -24,7 +27,7 @@ std::string make_view_header(const std::string& name, const plan& of, std::span<
   records::view_types types{.name = name, .value = connect::schema::structure()};
   for (std::size_t i = 0; i < outputs.size(); ++i) {
     const std::string& type = of.columns.at(i).type;
-    connect::schema field = sql::is_enum_type(type) ? sql::make_enum_schema(type) : outputs[i].schema;
+    connect::schema field = sql::is_enum_type(type) ? sql::make_enum_or_list_schema(type) : outputs[i].schema;
     if (const std::string_view source_type = sql::read_source_comment(type); !source_type.empty())
       field = field.parameter(values::postgres_type_parameter, source_type);
     types.value = types.value.field(outputs[i].name, field);
@@ -54,7 +57,10 @@ type_change compare_types(const definition& before, const definition& after) {
       const auto now = std::ranges::find(columns, was.name, &sql::column::name);
       // A star has selected a column that its table has dropped.
       if (now != columns.end() && now->history.presence != was.history.presence) out = type_change::wider;
-      if (now != columns.end() && sql::enum_type_of(*now) != sql::enum_type_of(was)) out = type_change::wider;
+      if (now != columns.end() &&
+          sql::enum_type_of(sql::item_or_self(*now)) != sql::enum_type_of(sql::item_or_self(was)))
+        out = type_change::wider;
+      if (now != columns.end() && takes_quoted_numbers(*now) && !takes_quoted_numbers(was)) out = type_change::wider;
       if (now == columns.end() || sql::type_text(*now) == sql::type_text(was)) continue;
       if (count_json_parts(*now) > count_json_parts(was)) return type_change::mixed;
       out = type_change::wider;
@@ -62,6 +68,20 @@ type_change compare_types(const definition& before, const definition& after) {
   }
   return out;
 }
+
+/// Counts the rows that a series of changes leaves.
+struct row_counter {
+  void add(std::string_view key, bool has_row) {
+    const std::size_t digest = std::hash<std::string_view>()(key);
+    if (has_row) {
+      keys.insert(digest);
+    } else {
+      keys.erase(digest);
+    }
+  }
+
+  std::unordered_set<std::size_t> keys;
+};
 
 class view_start {
  public:
@@ -75,7 +95,7 @@ class view_start {
                 .wall_ms = options.loop.wall_ms},
                options.loop.stop),
         loop_(options.loop),
-        request_{options.name, options.query, options.revision, options.discarded_ms} {
+        request_{options.name, options.query, options.revision, options.discarded_ms, options.discarded_columns_ms} {
     loop_.warn = options.warn;
     loop_.name = options.name;
   }
@@ -128,7 +148,8 @@ class view_start {
                        .memory_bytes = options_.cache_bytes,
                        .warn = options_.warn,
                        .wall_ms = options_.loop.wall_ms});
-    MOLDAU_TRY(restore(store, state_topic.id));
+    MOLDAU_TRY_ASSIGN(const sql::offset_range changelog, list_range(admin_, {state_topic_, changelog_partition}));
+    MOLDAU_TRY(restore(store, state_topic.id, changelog));
     prefixed_state state(store, operator_prefix(start.generation));
     MOLDAU_TRY_ASSIGN(dataflow operators, dataflow::open(view.plan, state, options_.limits));
     committer output({options_, view, previous.get(), admin_, producer, reads_, store, *status_},
@@ -136,7 +157,11 @@ class view_start {
     MOLDAU_TRY(output.check_own_topics());
     MOLDAU_TRY(output.begin(has_new_definition));
     if (start.needs_import) MOLDAU_TRY(import_state(*stored, store, operators, output));
-    auto done = run_view_loop(view, start, operators, output, admin_, loop_);
+    definition running = view;
+    for (auto& [partition, end] : running.ends) end = std::max(end, position_in(repaired_ends_, partition));
+    auto done = run_view_loop(running, start, operators, output, admin_, loop_);
+    if (!done && !done.error().retriable() && done.error().code != errc::cancelled)
+      MOLDAU_TRY(check_lost_commits(state_topic.id, output.position().value_or(changelog.end)));
     // A new start restores a damaged database, but would read the same damaged batch or row again.
     if (!done && done.error().code == errc::corrupt_message && store.status()) done.error().code = errc::malformed;
     if (!done && done.error().code == misfit_code) return widen_types(view, done.error().message);
@@ -149,12 +174,51 @@ class view_start {
         needs_restart_ = true;
         return {};
       }
+      return wait_for_lost_column(view, done.error());
     }
     MOLDAU_TRY(done);
     return output.finish();
   }
 
  private:
+  /// After a broker's restore, inputs seem to have lost records, or the producer seems fenced. But the state has gone
+  /// back too, so a new start is right. It reports any input that has gone back further.
+  result<void> check_lost_commits(topic_id id, offset committed) {
+    const auto topic = describe_topic(admin_, state_topic_);
+    if (!topic || !*topic || (*topic)->id != id) return {};
+    const auto range = list_range(admin_, {state_topic_, changelog_partition});
+    if (!range || range->end >= committed) return {};
+    return fail(errc::leader_not_available,
+                "the brokers have lost the view's last commits, as after the restore of a disk");
+  }
+
+  /// If `why` says that an input view has lost a column, the view goes on once that column is back. The input has then
+  /// written all of its rows again.
+  result<void> wait_for_lost_column(const definition& view, const error& why) {
+    const auto input = std::ranges::find_if(
+        view.inputs, [&](const input_topic& one) { return why.message.starts_with(explain_replaced_input(one.name)); });
+    if (input == view.inputs.end()) return std::unexpected(why);
+    std::vector<std::string> fields;
+    for (std::size_t i = 0; i < view.inputs.size(); ++i) {
+      if (view.inputs[i].name != input->name) continue;
+      if (view.plan.inputs[i].mode == input_mode::records)
+        return fail(why.code, why.message +
+                                  ". If the column is back, CREATE OR REPLACE MATERIALIZED VIEW with the same query "
+                                  "builds this view again");
+      fields.append_range(list_used_fields(view, i));
+    }
+    MOLDAU_TRY_ASSIGN(const sql::view_status status, sql::read_view_status(reads_, admin_, input->name));
+    const auto types = records::read_view_header(status.header);
+    if (!types) return std::unexpected(why);
+    for (std::size_t i = 0; i < types->value.field_count(); ++i) std::erase(fields, types->value.field_name(i));
+    if (status.is_loading || !fields.empty())
+      return fail(errc::unknown_topic_or_partition, why.message + ", or give it that column again");
+    MOLDAU_TRY_ASSIGN(const sql::offset_range range, list_range(admin_, {input->name, partition_id(0)}));
+    repaired_ends_[range.partition] = range.end;
+    needs_restart_ = true;
+    return {};
+  }
+
   /// The input views without a key that have got another query since the view was built.
   result<std::set<std::string>> find_replaced_inputs(const definition& view) {
     std::set<std::string> out;
@@ -173,17 +237,38 @@ class view_start {
     return out;
   }
 
-  static result<void> import_state(stored_view& view, local_store& store, dataflow& operators, committer& output) {
+  /// The number of rows in the view's topic.
+  result<std::size_t> count_published_rows() {
+    MOLDAU_TRY_ASSIGN(const sql::offset_range range, list_range(admin_, {options_.name, partition_id(0)}));
+    row_counter rows;
+    MOLDAU_TRY(sql::for_each_record(reads_, range, [&](const record_view& record) -> result<void> {
+      rows.add(as_text(record.key.value_or(bytes_view())), record.value.has_value());
+      report("the view is converting its state");
+      return {};
+    }));
+    return rows.keys.size();
+  }
+
+  result<void> import_state(stored_view& view, local_store& store, dataflow& operators, committer& output) {
     const auto transfer = view.previous ? find_transfer(*view.previous, view.definition) : std::nullopt;
     if (!transfer) return fail(errc::invalid_request, "the view's earlier state is gone. " + explain_discarding(view));
     prefixed_state earlier(store, operator_prefix(view.previous->progress.generation));
+    row_counter imported;
     const auto write = [&](std::vector<result_change> changes) -> result<void> {
+      for (const result_change& change : changes) {
+        if (transfer->needs_row_count) imported.add(change.key, change.value.has_value());
+      }
       MOLDAU_TRY(output.write(std::move(changes)));
       if (output.is_full()) MOLDAU_TRY(output.commit(view.progress));
       return output.observe(view.progress, 0);
     };
     auto done =
         operators.import_state(view.previous->definition.plan, earlier, *transfer, view.progress.clock_us, write);
+    if (done && transfer->needs_row_count) {
+      MOLDAU_TRY_ASSIGN(const std::size_t published, count_published_rows());
+      if (published != imported.keys.size())
+        done = fail(errc::invalid_request, "its join hasn't kept the rows whose key is null");
+    }
     if (!done && !done.error().retriable() && done.error().code != errc::producer_fenced) {
       return fail(errc::invalid_request, fmt::format("the view can't take over its earlier state: {}\n  {}",
                                                      done.error().message, explain_discarding(view)));
@@ -258,21 +343,26 @@ class view_start {
     if (!done) options_.warn("queries of the view won't know why it isn't running: " + done.error().message);
   }
 
-  /// With an `earlier` definition of the same query, the types come from all records that the view wouldn't skip.
+  /// `earlier` may be null. If it has the same query, the types come from all records that the view wouldn't skip.
   /// With `keeps_columns`, they hold that definition's values too.
   result<void> define(const definition* earlier, bool keeps_columns = false) {
     if (defined_) return {};
     sql::read_options reading = reads_.options();
     reading.on_progress = [this](std::uint64_t, std::uint64_t) { report("the view is inferring its inputs' columns"); };
     view_query query = request_.query;
-    query.samples_all |= earlier != nullptr;
-    if (earlier != nullptr && options_.may_skip()) {
+    const bool is_same = earlier != nullptr && earlier->query.text == query.text;
+    // A sample could miss the very record for which the same query is built again.
+    query.samples_all |= is_same;
+    if (is_same && options_.may_skip()) {
       reading.is_bad_sample = [earlier](std::string_view topic, const connect::typed_value& value) {
         return has_wrong_kind(*earlier, topic, value);
       };
     }
-    MOLDAU_TRY_ASSIGN(definition made, define_view(std::move(reading), admin_, query, options_.loop.wall_ms(),
-                                                   options_.loop.stop, earlier, keeps_columns));
+    const std::int64_t now_ms = options_.loop.wall_ms();
+    MOLDAU_TRY_ASSIGN(definition made,
+                      is_same || earlier == nullptr
+                          ? define_view(reading, admin_, query, now_ms, options_.loop.stop, earlier, keeps_columns)
+                          : define_replacement(reading, admin_, query, now_ms, options_.loop.stop, *earlier));
     made.query = request_.query;
     // The first run then uses exactly what later runs read.
     MOLDAU_TRY_ASSIGN(defined_, read_definition(write_definition(made), options_.registry));
@@ -311,12 +401,16 @@ class view_start {
     }
     const bool needs_state = !loss.empty() && !accepts_loss(*stored, request_);
     defined_.reset();
-    if (const auto done = define(&view, needs_state); !done) {
+    // The rows that a star has written would lack a new field, although their records may have it.
+    const bool keeps_rows =
+        view.plan.key == key_kind::none &&
+        std::ranges::none_of(view.inputs, [](const input_topic& one) { return is_captured(*one.layout); });
+    if (const auto done = define(&view, needs_state || keeps_rows); !done) {
       if (done.error().code != errc::invalid_request) return done;
       return stop(
           fmt::format("the query fails with types that include this record: {}\n  replace the view with a query for "
                       "those types",
-                      done.error().message));
+                      done.error().message.substr(0, done.error().message.find('\n'))));
     }
     const type_change change = compare_types(view, *defined_);
     if (change == type_change::none) {
@@ -365,9 +459,7 @@ class view_start {
   }
 
   result<stored_view> create(const std::optional<stored_view>& before, bool is_widened) {
-    // A sample could miss the very record for which the same query is built again.
-    MOLDAU_TRY(
-        define_or_wait(before && before->definition.query.text == request_.query.text ? &before->definition : nullptr));
+    MOLDAU_TRY(define_or_wait(before ? &before->definition : nullptr));
     MOLDAU_TRY_ASSIGN(const checked_build build, check_build(reads_, admin_, before, request_, *defined_));
     const bool has_records = build.has_records;
     MOLDAU_TRY_ASSIGN(const auto topic, ensure_topic(admin_, describe_result_topic(options_.name, defined_->plan),
@@ -499,12 +591,19 @@ class view_start {
     return {};
   }
 
-  result<void> restore(local_store& store, topic_id id) {
-    MOLDAU_TRY_ASSIGN(const sql::offset_range range, list_range(admin_, {state_topic_, changelog_partition}));
+  result<void> restore(local_store& store, topic_id id, const sql::offset_range& range) {
     MOLDAU_TRY_ASSIGN(const auto configs, read_topic_configs(admin_, state_topic_));
-    return store.restore(
-        reads_, {.range = range, .id = id, .tombstone_retention_ms = tombstone_retention_ms(configs).value_or(0)},
-        [this] { report("the view is restoring its state"); });
+    const auto find_later_record = [&](std::int64_t time_ms) -> result<offset> {
+      MOLDAU_TRY_ASSIGN(const positions found,
+                        list_offsets(admin_, {range.partition}, {time_ms + 1}, client::isolation::read_uncommitted));
+      return found.at(range.partition) == no_offset ? range.end : found.at(range.partition);
+    };
+    return store.restore(reads_,
+                         {.range = range,
+                          .id = id,
+                          .tombstone_retention_ms = tombstone_retention_ms(configs).value_or(0),
+                          .find_later_record = find_later_record},
+                         [this] { report("the view is restoring its state"); });
   }
 
   void report(const char* note) {
@@ -521,6 +620,8 @@ class view_start {
   view_request request_;
   std::optional<definition> defined_;
   std::optional<status_writer> status_;
+  /// The input views have overwritten all rows before these offsets that lack a column.
+  positions repaired_ends_;
   bool needs_restart_ = false;
   bool needs_rebuild_ = false;
   std::int64_t next_report_ms_ = 0;

@@ -16,7 +16,8 @@ row_converter::row_converter(sql::engine& engine, std::span<const std::string> b
   std::string text = "SELECT ";
   for (std::size_t i = 0; i < after.size(); ++i) {
     has_change |= !cells.empty() && cells[i] != i;
-    text += fmt::format("c{}::{}, ", cells.empty() ? i : cells[i], after[i]);
+    const std::size_t source = cells.empty() ? i : cells[i];
+    text += fmt::format("{}::{}, ", source < before.size() ? fmt::format("c{}", source) : "NULL", after[i]);
   }
   if (!has_change) return;
   const std::vector<std::string> types(before.begin(), before.end());

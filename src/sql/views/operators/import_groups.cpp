@@ -1,3 +1,4 @@
+#include "sql/views/lineage.hpp"
 #include "sql/views/operators/accumulator.hpp"
 #include "sql/views/operators/bag.hpp"
 
@@ -97,7 +98,9 @@ void import_groups(const import_context& from) {
   const row_converter key_converter(from.setup.engine, std::span(old.types).first(old.key_count),
                                     std::span(now.types).first(now.key_count), now.key_count);
   std::vector<std::optional<call_importer>> importers(now.calls.size());
+  std::vector<bool> may_be_unknown;
   for (std::size_t i = 0; i < importers.size(); ++i) {
+    may_be_unknown.push_back(passes_null(from.setup.nodes, from.setup.index, now.key_count + i));
     if (from.how.calls[i]) importers[i].emplace(from, *from.how.calls[i], i);
   }
   const std::string prefix = from.setup.state_prefix('g');
@@ -121,6 +124,12 @@ void import_groups(const import_context& from) {
         const bool is_known = now.calls[i].kind == call_kind::count_rows || row_count == 0;
         const accumulator one = importers[i] ? importers[i]->convert(before[*from.how.calls[i]], page[group].key, key)
                                              : accumulator{.count = is_known ? row_count : accumulator::unknown};
+        // The plans don't show what an earlier replacement has left unknown.
+        if (one.count == accumulator::unknown && !may_be_unknown[i]) {
+          throw error{errc::invalid_request,
+                      "an aggregate that was added later is unknown for older groups, so it can't be part of a "
+                      "coalesce, a condition or an order. The earlier query brings the view back"};
+        }
         one.append_to(value, now.calls[i].kind);
         one.append_result(out.open_row(), now.calls[i]);
       }

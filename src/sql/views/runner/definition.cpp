@@ -5,11 +5,12 @@
 #include <algorithm>
 #include <cctype>
 
-#include "sql/query/enum_labels.hpp"
+#include "sql/query/enum_lists.hpp"
 #include "sql/query/source_types.hpp"
 #include "sql/query/topic_catalog.hpp"
 #include "sql/query/topic_table.hpp"
 #include "sql/query/view_table.hpp"
+#include "sql/views/runner/capture_follower.hpp"
 #include "sql/views/runner/input_windows.hpp"
 #include "sql/views/runner/wider_types.hpp"
 
@@ -32,6 +33,15 @@ std::string explain_missing_columns(const sql::topic_table::definition& topic) {
       topic.ranges.front().partition.topic);
 }
 
+/// Whether the sample of a captured table has rows, but no key.
+bool lacks_primary_key(const sql::topic_table::definition& topic) {
+  const sql::topic_layout& layout = *topic.layout;
+  const auto key = std::ranges::find(layout.columns, "_key", &sql::column::name);
+  return topic.request.is_plain_name && topic.request.view == sql::table_view::latest && layout.view_header.empty() &&
+         !layout.fields().empty() && !layout.decodes_keys && key != layout.columns.end() &&
+         key->kind == sql::type_kind::text && key->content == sql::text_content::unknown;
+}
+
 /// Notes an empty topic, which may be the reason why a query can't be planned.
 struct observed_catalog final : sql::catalog {
   observed_catalog(sql::read_options options, const definition* before, bool keeps)
@@ -42,6 +52,7 @@ struct observed_catalog final : sql::catalog {
   bool is_table_name(const std::string& name) const override { return topics.is_table_name(name); }
   result<std::shared_ptr<const sql::table>> open(const sql::table_request& request) override {
     auto table = open_topic(request);
+    if (table && is_captured(*source_of(**table).layout)) has_captured_table = true;
     if (table && lacks_columns(source_of(**table))) empty_topic_note = explain_missing_columns(source_of(**table));
     return table ? show_key_fields(*table) : table;
   }
@@ -60,9 +71,12 @@ struct observed_catalog final : sql::catalog {
     if (index && !earlier->inputs[*index].is_view && earlier->plan.inputs[*index].mode == input_mode::records)
       request.is_plain_name = false;
     MOLDAU_TRY_ASSIGN(const auto table, topics.open(request));
-    if (!index || !keeps_columns || !request.columns.empty()) return table;
+    if (!index || !request.columns.empty()) return table;
     sql::topic_table::definition topic = source_of(*table);
-    topic.layout = std::make_shared<sql::topic_layout>(widen_layout(*earlier->inputs[*index].layout, *topic.layout));
+    const sql::topic_layout& before = *earlier->inputs[*index].layout;
+    sql::topic_layout sampled = keep_numbers(before, *topic.layout);
+    topic.layout = std::make_shared<sql::topic_layout>(
+        keeps_columns || lacks_columns(topic) ? widen_layout(before, sampled) : std::move(sampled));
     return std::make_shared<sql::topic_table>(std::move(topic));
   }
 
@@ -80,7 +94,32 @@ struct observed_catalog final : sql::catalog {
   const definition* earlier;
   bool keeps_columns;
   std::string empty_topic_note;
+  bool has_captured_table = false;
 };
+
+/// Lines to append to an error of the planning.
+std::string suggest_remedy(const std::string& message, const observed_catalog& tables) {
+  const std::string_view first_line = std::string_view(message).substr(0, message.find('\n'));
+  if (std::string remedy = sql::explain_missing_operation(message, tables.topics.seen_columns()); !remedy.empty())
+    return remedy;
+  // That is the wording for a name with a dot.
+  if (first_line.contains("there is no topic or file")) {
+    return "\n  a captured table gets its topic and its columns with its first row; if it is still empty, insert a row "
+           "and delete it again"
+           "\n  a partitioned table of PostgreSQL has one topic only if its connector has "
+           "publish.via.partition.root=true";
+  }
+  if (first_line.contains("must appear in the GROUP BY")) {
+    return "\n  unlike in PostgreSQL, that also holds beside a primary key. There, any_value(name) AS name is exact, "
+           "and keeps the view's key";
+  }
+  if (tables.has_captured_table &&
+      (first_line.contains("Referenced column") || first_line.contains("does not have a column"))) {
+    return "\n  if a migration has just added it: a captured column is known from the table's next event, so change "
+           "one row, as in UPDATE t SET id = id WHERE id = 1, and try again";
+  }
+  return {};
+}
 
 std::string describe_key(const plan& of) {
   if (of.key == key_kind::none) return "none";
@@ -88,8 +127,8 @@ std::string describe_key(const plan& of) {
   std::vector<std::string> parts;
   for (const std::size_t index : of.key_columns) {
     const auto& [name, type] = of.columns[index];
-    parts.push_back(
-        fmt::format("{} {}", name, sql::is_enum_type(type) ? "VARCHAR" : sql::without_source_comment(type)));
+    parts.push_back(fmt::format(
+        "{} {}", name, sql::is_enum_type(type) ? sql::enum_storage_type(type) : sql::without_source_comment(type)));
   }
   return fmt::format("({})", fmt::join(parts, ", "));
 }
@@ -98,7 +137,7 @@ std::string describe_key(const plan& of) {
 std::shared_ptr<const sql::topic_layout> drop_unused_labels(const plan& of, sql::topic_layout layout) {
   if (!of.operators.contains(sql::unknown_label_text) &&
       std::ranges::none_of(of.columns, sql::is_enum_type, &view_column::type)) {
-    for (sql::column& one : layout.columns) sql::set_enum_type(one, "");
+    for (sql::column& one : layout.columns) sql::set_enum_type(sql::item_or_self(one), "");
   }
   return std::make_shared<sql::topic_layout>(std::move(layout));
 }
@@ -179,8 +218,7 @@ result<definition> define_view(sql::read_options options, client::admin& admin, 
   auto planned = plan_view(tables, query.text, query.time_zone, warn);
   if (!planned && planned.error().code == errc::invalid_request && !tables.empty_topic_note.empty())
     return fail(errc::unknown_topic_or_partition, planned.error().message + "\n  " + tables.empty_topic_note);
-  if (!planned)
-    planned.error().message += sql::explain_missing_operation(planned.error().message, tables.topics.seen_columns());
+  if (!planned) planned.error().message += suggest_remedy(planned.error().message, tables);
   definition out{.query = query, .created_ms = now_ms};
   MOLDAU_TRY_ASSIGN(out.plan, std::move(planned));
   for (const view_input& input : out.plan.inputs) {
@@ -190,6 +228,14 @@ result<definition> define_view(sql::read_options options, client::admin& admin, 
     if (lacks_columns(topic) && input.columns.size() == topic.layout->columns.size())
       return fail(errc::unknown_topic_or_partition, explain_missing_columns(topic));
     const std::string& name = topic.ranges.front().partition.topic;
+    if (lacks_primary_key(topic)) {
+      return fail(
+          errc::invalid_request,
+          fmt::format("the events of '{0}' have no key, so they don't tell the table's current rows\n  if the table "
+                      "only gets inserts, read topic('{0}'). Otherwise give it a primary key, or name its unique "
+                      "columns in the connector's message.key.columns, and capture it into a new topic",
+                      name));
+    }
     MOLDAU_TRY_ASSIGN(const auto described, describe_topic(admin, name));
     out.inputs.push_back({name, described ? described->id : topic_id(), drop_unused_labels(out.plan, *topic.layout),
                           !topic.layout->view_header.empty()});

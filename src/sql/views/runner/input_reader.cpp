@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <condition_variable>
 #include <mutex>
+#include <ranges>
 #include <utility>
 
 #include "sql/query/read_context.hpp"
@@ -31,6 +32,21 @@ std::size_t count_within(const record_slice& slice, const positions& limits) {
 std::unexpected<error> lost_input(const std::string& cause) {
   return fail(errc::invalid_request,
               cause + ". CREATE OR REPLACE MATERIALIZED VIEW builds the view again from the records that exist now");
+}
+
+/// A consumer takes a lower epoch for outdated metadata, and would wait for ever for the epoch that it knows.
+result<void> check_epochs(const client::described_topic& topic, std::vector<leader_epoch>& known) {
+  known.resize(std::max(known.size(), topic.partitions.size()), no_leader_epoch);
+  for (auto&& [partition, epoch] : std::views::zip(topic.partitions, known)) {
+    if (partition.leader_epoch == no_leader_epoch) continue;
+    if (partition.leader_epoch < epoch) {
+      return fail(errc::unknown_leader_epoch,
+                  fmt::format("the leader epoch of {} has gone back, as after the restore of a broker's disk",
+                              sql::describe_partition({topic.name, partition.id})));
+    }
+    epoch = partition.leader_epoch;
+  }
+  return {};
 }
 
 }  // namespace
@@ -74,10 +90,11 @@ result<void> input_reader::start(client::consumer_options options) {
 
 result<std::vector<topic_partition>> input_reader::check_topics() {
   std::vector<topic_partition> out;
-  for (const auto& [name, state] : topics_) {
+  for (auto& [name, state] : topics_) {
     MOLDAU_TRY_ASSIGN(const auto described, describe_topic(admin_, name));
     if (!described || described->id != state.id)
       return lost_input(fmt::format("the input '{}' was deleted{}", name, described ? " and created again" : ""));
+    MOLDAU_TRY(check_epochs(*described, state.epochs));
     std::ranges::move(list_partitions(*described), std::back_inserter(out));
   }
   return out;

@@ -62,6 +62,8 @@ class input_reader {
   struct topic_state {
     topic_id id;
     bool needs_tombstones = false;
+    /// For each partition, as of the last check.
+    std::vector<leader_epoch> epochs = {};
     /// Set after a pause so long that compaction may have removed tombstones from before this time.
     std::optional<std::int64_t> purged_before_ms = {};
   };

@@ -6,7 +6,7 @@
 #include <array>
 #include <ranges>
 
-#include "sql/query/enum_labels.hpp"
+#include "sql/query/enum_lists.hpp"
 #include "sql/query/partition_reader.hpp"
 #include "sql/query/topic_table.hpp"
 #include "sql/query/view_status.hpp"
@@ -190,6 +190,10 @@ bool is_same_input(const definition& before, const definition& after, std::size_
   });
 }
 
+std::vector<std::string> list_labels(const sql::column& of) {
+  return sql::read_enum_labels(sql::enum_type_of(sql::item_or_self(of)));
+}
+
 /// Whether a state of the earlier definition may hold ranks of an enum's labels that are wrong for the later one.
 bool has_other_ranks(const definition& before, const definition& after) {
   const bool ranks = after.plan.operators.contains(sql::unknown_label_text);
@@ -201,9 +205,9 @@ bool has_other_ranks(const definition& before, const definition& after) {
       const sql::column& was = before.inputs[i].layout->columns[used];
       const auto now = std::ranges::find(columns, was.name, &sql::column::name);
       if (now == columns.end()) continue;
-      const std::vector<std::string> known = sql::read_enum_labels(sql::enum_type_of(was));
+      const std::vector<std::string> known = list_labels(was);
       // A label at the end moves no other.
-      if (std::ranges::mismatch(known, sql::read_enum_labels(sql::enum_type_of(*now))).in1 != known.end()) return true;
+      if (std::ranges::mismatch(known, list_labels(*now)).in1 != known.end()) return true;
     }
   }
   return false;
@@ -221,7 +225,39 @@ std::optional<state_transfer> match_definitions(const definition& before, const 
     if (!is_same_input(before, after, i)) return std::nullopt;
   }
   if (has_other_ranks(before, after)) return std::nullopt;
-  return plan_transfer(name_input_columns(before), name_input_columns(after), before.query.text == after.query.text);
+  const named_plan earlier = name_input_columns(before);
+  const named_plan later = name_input_columns(after);
+  // A star may have got new fields.
+  return plan_transfer(earlier, later,
+                       before.query.text == after.query.text && earlier.input_columns == later.input_columns);
+}
+
+/// Whether the earlier query couldn't get all of its values back from the later one's state.
+bool drops_values(const definition& before, const definition& after) {
+  if (before.query.text == after.query.text) return false;
+  const auto back = plan_transfer(name_input_columns(after), name_input_columns(before), false);
+  return !back || back->has_unknown_values || back->has_unknown_cells;
+}
+
+bool adds_columns(const plan& before, const plan& after) {
+  return std::ranges::any_of(after.columns, [&](const view_column& one) {
+    return !std::ranges::contains(before.columns, one.name, &view_column::name);
+  });
+}
+
+/// Refuses a change that costs some columns their history, unless the request accepts that.
+result<void> check_column_loss(const stored_view& stored, const view_request& request, std::string_view effect,
+                               const std::string& loss) {
+  if (request.widens_types || request.discarded_columns_ms == stored.definition.created_ms ||
+      request.discarded_columns_ms == stored.published().definition.created_ms) {
+    return {};
+  }
+  return fail(errc::invalid_request,
+              fmt::format("a rebuild of the view '{0}' would {1}, because {2}\n  To accept that and keep all other "
+                          "history, run CREATE OR REPLACE MATERIALIZED VIEW ... WITH ('{3}' = 'true') AS ..., or set "
+                          "{3}={4} in its connector's configuration\n  {5}",
+                          request.name, effect, loss, discard_columns_property, stored.definition.created_ms,
+                          explain_discarding(stored)));
 }
 
 /// Whether two filters differ only in the columns that they have. A new column is then null in the earlier rows.
@@ -264,6 +300,13 @@ result<start_kind> choose_start(client::admin& admin, const std::optional<stored
   if (!stored->previous) return start_kind::build;
   MOLDAU_TRY_ASSIGN(const bool is_previous, is_same_query(admin, stored->previous->definition, request.query));
   return is_previous ? start_kind::go_back : start_kind::build;
+}
+
+result<definition> define_replacement(sql::read_options options, client::admin& admin, const view_query& query,
+                                      std::int64_t now_ms, const std::stop_token& stop, const definition& before) {
+  // Another query gives a captured table's name today's meaning.
+  const bool changes_meaning = query.text != before.query.text && reads_events_by_name(before);
+  return define_view(std::move(options), admin, query, now_ms, stop, changes_meaning ? nullptr : &before);
 }
 
 result<void> keep_stored_spelling(client::admin& admin, const std::optional<stored_view>& stored, view_query& query) {
@@ -315,23 +358,41 @@ result<checked_build> check_build(sql::read_context& context, client::admin& adm
   if (has_records) MOLDAU_TRY(check_replacement(request.name, before.definition, planned));
   const bool has_key = before.definition.plan.key != key_kind::none;
   const bool has_new_input = !request.replaced_inputs.empty();
-  if (!has_key && has_records && !has_new_input && can_resume(before.definition, planned))
+  const bool is_resumable = !has_key && has_records && !has_new_input && can_resume(before.definition, planned);
+  const bool has_new_columns = adds_columns(before.definition.plan, planned.plan);
+  if (is_resumable && (!has_new_columns || request.widens_types))
     return checked_build{.has_records = true, .resumes = true};
   if (accepts_loss(*stored, request) || (!has_key && !has_records)) return checked_build{has_records};
   MOLDAU_TRY_ASSIGN(const std::string loss,
                     find_loss(context, admin, before, planned.created_ms, request.replaced_inputs));
   if (loss.empty()) return checked_build{has_records};
-  if (!has_key && !has_new_input && has_same_rows(before.definition, planned))
+  // A reader's sum would take such a null for no value.
+  constexpr std::string_view leaves_nulls =
+      "leave an added column null in all rows that exist already, even where the input has its value";
+  if (is_resumable || (!has_key && !has_new_input && has_same_rows(before.definition, planned))) {
+    if (has_new_columns) MOLDAU_TRY(check_column_loss(*stored, request, leaves_nulls, loss));
     return checked_build{.has_records = true, .resumes = true};
+  }
   // Otherwise the same query is built again only to be rid of its state.
-  const bool wants_state = request.widens_types || !has_records || planned.query.text != before.definition.query.text;
-  if (auto transfer = wants_state && !has_new_input ? find_transfer(before, planned) : std::nullopt)
+  const bool wants_state =
+      request.widens_types || !has_records || planned.query.text != before.definition.query.text || has_new_columns;
+  if (auto transfer = wants_state && !has_new_input ? find_transfer(before, planned) : std::nullopt) {
+    if (drops_values(before.definition, planned))
+      MOLDAU_TRY(check_column_loss(*stored, request, "lose the history of the values that the new query lacks", loss));
+    if (transfer->has_unknown_values || transfer->has_unknown_cells)
+      MOLDAU_TRY(check_column_loss(*stored, request, leaves_nulls, loss));
     return checked_build{has_records, std::move(transfer)};
+  }
+  const bool may_add_aggregate = has_key && has_new_columns;
   return fail(
       errc::invalid_request,
-      fmt::format("a rebuild of the view '{}' would lose its history, because {}\n  It keeps its state with its "
+      fmt::format("a rebuild of the view '{}' would lose its history, because {}\n  {}It keeps its state with its "
                   "earlier query, and a new view can have another name. {}",
-                  request.name, loss, explain_discarding(*stored)));
+                  request.name, loss,
+                  may_add_aggregate ? "An added value may be null for the earlier rows, but not as part of a coalesce, "
+                                      "a condition or an order.\n  "
+                                    : "",
+                  explain_discarding(*stored)));
 }
 
 result<void> check_dead_letter_topic(client::admin& admin, const std::string& topic) {

@@ -14,6 +14,7 @@ namespace moldau::views {
 
 inline constexpr const char* revision_property = "view.revision";
 inline constexpr const char* discard_property = "view.discard.history";
+inline constexpr const char* discard_columns_property = "view.discard.column.history";
 
 /// The part of a connector's configuration that can cause a rebuild.
 struct view_request {
@@ -23,6 +24,8 @@ struct view_request {
   /// The `created_ms` of the definition whose history the user gives up. So that consent holds for one rebuild of one
   /// view, however long it stays in a file.
   std::int64_t discarded_ms = 0;
+  /// The same, but only for the history of the columns that the new query adds or removes.
+  std::int64_t discarded_columns_ms = 0;
   /// Whether the worker asks for the build, because a value needs wider types.
   bool widens_types = false;
   /// The input views that have written all of their rows anew. Their earlier rows are no loss.
@@ -38,6 +41,12 @@ enum class start_kind : std::uint8_t {
 
 [[nodiscard]] result<start_kind> choose_start(client::admin& admin, const std::optional<stored_view>& stored,
                                               const view_request& request);
+
+/// As `define_view`, for a query that replaces `before`, which may have another query. An input whose records have all
+/// expired keeps its columns, and a column of numbers stays one although some of them are in quotes.
+[[nodiscard]] result<definition> define_replacement(sql::read_options options, client::admin& admin,
+                                                    const view_query& query, std::int64_t now_ms,
+                                                    const std::stop_token& stop, const definition& before);
 
 /// If the query is the stored one in another spelling, it gets the stored spelling.
 [[nodiscard]] result<void> keep_stored_spelling(client::admin& admin, const std::optional<stored_view>& stored,

@@ -37,6 +37,10 @@ std::string find_new_type(const definition& of, std::size_t input, const records
 
 }  // namespace
 
+std::string explain_replaced_input(std::string_view view) {
+  return fmt::format("the view '{}' has been replaced, and no longer has the column", view);
+}
+
 std::vector<input_record> keep_removals(const plan& of, std::span<const input_record> changes) {
   std::vector<input_record> out;
   for (input_record change : changes) {
@@ -147,9 +151,8 @@ result<std::string> step_decoder::check_view_columns(std::size_t input, partitio
       bool is_found = false;
       for (std::size_t i = 0; i < types->value.field_count(); ++i) is_found |= types->value.field_name(i) == field;
       if (is_found) continue;
-      return fail(errc::invalid_request, fmt::format("the view '{}' has been replaced, and no longer has the column "
-                                                     "{}; change this query to use its new columns",
-                                                     topic, sql::quote_name(field)));
+      return fail(errc::invalid_request, fmt::format("{} {}; change this query to use its new columns",
+                                                     explain_replaced_input(topic), sql::quote_name(field)));
     }
     if (std::string change = find_new_type(definition_, input, *types); !change.empty()) return change;
   }

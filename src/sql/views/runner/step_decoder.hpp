@@ -15,6 +15,9 @@
 
 namespace moldau::views {
 
+/// The beginning of the error for a record of this input view that lacks a column of the query.
+[[nodiscard]] std::string explain_replaced_input(std::string_view view);
+
 /// A record of a topic, which is a change of each input that reads this topic.
 struct step_record {
   const client::record_batch* batch = nullptr;

@@ -91,6 +91,8 @@ result<bool> timeline::follow_inputs() {
   const positions read = streams_.select(progress_.read);
   std::optional<cut> chosen = inputs_.choose(read, view_.plan.uses_clock ? progress_.clock_us : 0, ticks_.next());
   if (!chosen || chosen == cut_) return has_tick;
+  // Before these ends, an input view may have had a query without some of the columns.
+  if (progress_.is_loaded && is_ahead(streams_.select(view_.ends), chosen->read)) return has_tick;
   if (!cut_ || chosen->read != cut_->read) {
     next_cut_ms_ = options_.steady_ms() + cut_interval_min_ms;
     next_check_ms_ = std::min(next_check_ms_, options_.steady_ms() + check_interval_ms);

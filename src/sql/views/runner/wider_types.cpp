@@ -13,6 +13,10 @@ bool has_only_nulls(const sql::column& of) {
   return of.kind == sql::type_kind::text && of.content == sql::text_content::unknown;
 }
 
+bool is_number(const sql::column& of) {
+  return of.kind == sql::type_kind::integer || of.kind == sql::type_kind::decimal || of.kind == sql::type_kind::float64;
+}
+
 int count_whole_digits(const sql::column& of) {
   constexpr int integer_digits = 19;
   return of.kind == sql::type_kind::decimal ? of.precision - of.scale : integer_digits;
@@ -25,6 +29,7 @@ sql::column widen_type(const sql::column& before, const sql::column& sampled) {
   out.name = before.name;
   if (has_only_nulls(before)) return out;
   out.kind = sql::common_kind(before.kind, sampled.kind);
+  if (is_number(out) && takes_quoted_numbers(sampled)) out.content = sampled.content;
   if (out.kind == decimal) {
     out.scale = std::max(before.scale, sampled.scale);
     out.precision = out.scale + std::max(count_whole_digits(before), count_whole_digits(sampled));
@@ -58,6 +63,29 @@ sql::column widen_column(const sql::column& before, const sql::column& sampled) 
   sql::set_enum_type(out, known.empty() || now.empty() ? "" : sql::merge_enum_types(now, known));
   if (sql::source_type_of(before) != sql::source_type_of(sampled)) sql::set_source_type(out, "");
   return out;
+}
+
+bool takes_quoted_numbers(const sql::column& of) {
+  return is_number(of) && of.content == sql::text_content::numbers;
+}
+
+sql::topic_layout keep_numbers(const sql::topic_layout& before, sql::topic_layout sampled) {
+  constexpr int scale_max = 18;
+  for (sql::column& field : sampled.columns) {
+    const auto known = std::ranges::find(before.fields(), field.name, &sql::column::name);
+    // Retention may have left only quoted ones.
+    const bool has_plain_numbers = (field.kind == sql::type_kind::json || field.kind == sql::type_kind::text) &&
+                                   field.number_scale && *field.number_scale <= scale_max;
+    if (!has_plain_numbers || known == before.fields().end() || !is_number(*known) || known->is_declared) continue;
+    sql::column quoted{.kind = sql::type_kind::integer, .content = sql::text_content::numbers};
+    if (*field.number_scale > 0) {
+      quoted.scale = *field.number_scale;
+      quoted.precision = count_whole_digits(quoted) + quoted.scale;
+      quoted.kind = sql::type_kind::decimal;
+    }
+    field = widen_column(*known, quoted);
+  }
+  return sampled;
 }
 
 sql::topic_layout widen_layout(const sql::topic_layout& before, const sql::topic_layout& sampled) {

@@ -155,7 +155,9 @@ class view_commands {
     config["connector.class"] = "MaterializedView";
     config["view.name"] = name_;
     config["view.query"] = query.text;
-    if (const auto discards = config.find(discard_property); discards != config.end()) {
+    for (const char* const property : {discard_property, discard_columns_property}) {
+      const auto discards = config.find(property);
+      if (discards == config.end()) continue;
       const std::string text = sql::fold_case(discards->second);
       if (text == "true" && replaced) {
         discards->second = std::to_string(replaced->definition.created_ms);
@@ -167,9 +169,16 @@ class view_commands {
   }
 
   /// Plans the configured query as the worker will, and adds the registry if an input may need it.
-  result<views::definition> define(std::map<std::string, std::string>& config) {
-    MOLDAU_TRY_ASSIGN(views::definition planned,
-                      with_.define(reads_.options(), admin_, read_view_request(config).query));
+  result<views::definition> define(std::map<std::string, std::string>& config,
+                                   const std::optional<views::stored_view>& replaced) {
+    const views::view_query query = read_view_request(config).query;
+    const sql::read_options& reading = reads_.options();
+    // The console, which checks rights, must plan in its child process.
+    const bool uses_earlier = replaced && !with_.check_rights && reading.wall_ms;
+    MOLDAU_TRY_ASSIGN(
+        views::definition planned,
+        uses_earlier ? define_replacement(reading, admin_, query, reading.wall_ms(), with_.stop, replaced->definition)
+                     : with_.define(reading, admin_, query));
     for (const views::input_topic& input : planned.inputs) {
       if (input.name == name_) return fail(errc::invalid_request, "a view can't read its own topic");
       // An empty topic's columns can only have come from the registry.
@@ -188,7 +197,7 @@ class view_commands {
     }
     if (!statement_.query.empty()) {
       MOLDAU_TRY(configure(statement_.properties, stored));
-      MOLDAU_TRY_ASSIGN(const views::definition planned, define(statement_.properties));
+      MOLDAU_TRY_ASSIGN(const views::definition planned, define(statement_.properties, stored));
       return print_explanation(planned);
     }
     if (!stored) return fail(errc::invalid_request, fmt::format("there is no materialized view '{}'", name_));
@@ -258,7 +267,8 @@ class view_commands {
   static bool repeats_remedy(view_connector before, view_connector after) {
     // The worker's refusal of a rebuild names a replacement too, but a return to the earlier query must not be one.
     if (before.message.starts_with("a rebuild of the view")) return false;
-    for (const char* const ignored : {revision_property, discard_property, "schema.registry.url", "view.query"}) {
+    for (const char* const ignored :
+         {revision_property, discard_property, discard_columns_property, "schema.registry.url", "view.query"}) {
       before.config.erase(ignored);
       after.config.erase(ignored);
     }
@@ -276,7 +286,7 @@ class view_commands {
     if (stored && stored->definition.query.text == request.query.text &&
         views::reads_events_by_name(stored->definition))
       return plan_continuation(connector, before, stored->definition);
-    MOLDAU_TRY_ASSIGN(views::definition planned, define(connector.config));
+    MOLDAU_TRY_ASSIGN(views::definition planned, define(connector.config, stored));
     if (with_.check_rights) MOLDAU_TRY(with_.check_rights(connector.config, planned));
     // An empty topic may come from a sink's consumer, which creates it again after each deletion.
     if (const auto own = views::check_result_topic(admin_, name_, stored);
@@ -295,7 +305,8 @@ class view_commands {
       with_.note(
           "the view keeps its history, but the inputs no longer have it, so an added aggregate is null for the "
           "groups that exist already");
-    } else if (build.resumes && earlier.query.text != planned.query.text) {
+    } else if ((build.resumes && earlier.query.text != planned.query.text) ||
+               (build.transfer && build.transfer->has_unknown_cells)) {
       with_.note("the view keeps its rows, but the input no longer has all of them, so an added column is null there");
     } else if (planned.plan.key == key_kind::none && build.has_records && !build.resumes) {
       with_.note(
@@ -351,23 +362,11 @@ class view_commands {
 
   /// Refuses to remove a column that another view reads.
   result<void> check_readers(const views::plan& before, const views::plan& after) {
-    const auto has_column = [](const views::plan& of, const std::string& name) {
-      return std::ranges::count(of.columns, name, &views::view_column::name) > 0;
-    };
     MOLDAU_TRY_ASSIGN(const auto all, connectors_.list());
     for (const auto& [other, connector] : all) {
       if (!may_read_this(other, connector)) continue;
       MOLDAU_TRY_ASSIGN(const auto reader, read_stored(other));
-      for (std::size_t i = 0; reader && i < reader->definition.inputs.size(); ++i) {
-        if (reader->definition.inputs[i].name != name_) continue;
-        for (const std::string& field : views::list_used_fields(reader->definition, i)) {
-          if (!has_column(before, field) || has_column(after, field)) continue;
-          return fail(errc::invalid_request,
-                      fmt::format("the view '{0}' reads the column {1} of '{2}', which the new query lacks; keep that "
-                                  "column until you have replaced '{0}', or drop '{0}' first",
-                                  other, sql::quote_name(field), name_));
-        }
-      }
+      if (reader) MOLDAU_TRY(check_reader(name_, before, after, other, reader->definition));
     }
     return {};
   }
