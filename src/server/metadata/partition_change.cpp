@@ -138,8 +138,8 @@ class builder {
                                                                       : early_records::written;
   }
 
-  /// The last leader, if no other replica is sure to have its early records. Once it has crashed, they may be lost
-  /// anyway.
+  /// Returns the last leader if it may have the only copy of early records. A leader that has crashed isn't eligible,
+  /// so nobody waits for it.
   [[nodiscard]] broker_id find_awaited_leader() const {
     if (!isr_.empty() || find_early_records() != early_records::only_on_leader) return no_broker;
     const broker_id last = before_.leader != no_broker || last_known_.empty() ? before_.leader : last_known_.front();

@@ -84,7 +84,7 @@ result<void> leadership::fetched(const follower_fetch& what, offset log_end, rt:
   const bool is_ahead = what.copy_id != 0;
   if (what.position > log_end || (is_ahead && what.synced_end > what.position)) return fail(errc::offset_out_of_range);
   follower& one = *at;
-  // That its last process had caught up says nothing about this one. The high watermark would wait for its backlog.
+  // A follower that has restarted must catch up again. Otherwise the high watermark would wait for its backlog.
   if (!counts(one.id) && what.broker_epoch != one.broker_epoch) one = {.id = one.id};
   one.end = is_ahead ? what.synced_end : what.position;
   if (is_ahead && one.last_report.copy_id == what.copy_id) one.end = std::max(one.end, one.last_report.end);
